@@ -43,6 +43,19 @@ export const countReason = (reasons: Reasons, why: string): boolean => {
   return true;
 };
 
+const LOGGED_MS = 3_600_000;
+
+/** Returns a function that says whether a reason is to be logged. A source may never end, so each is logged again after an hour. */
+export const onceAnHour = (now: () => number): ((why: string) => boolean) => {
+  const logged: Reasons = new Map();
+  let sinceMs = 0;
+  return (why) => {
+    if (Math.abs(now() - sinceMs) >= LOGGED_MS) logged.clear();
+    if (logged.size === 0) sinceMs = now();
+    return countReason(logged, why);
+  };
+};
+
 /** Describes the most frequent reasons. `leftOut` is the total number of skipped rows. */
 export const mostOf = (reasons: Reasons, leftOut: number): string => {
   const most = [...reasons.values()].toSorted((a, b) => b.count - a.count).slice(0, REASONS_SHOWN);

@@ -192,7 +192,7 @@ export const takeUnread = (
 /** An exporter announces all its samplers within this time. */
 const ROUND_US = 5e6;
 
-/** A sampler has replaced the others if a round of announcements has only it, and it is new or was the last one before, too. */
+/** A sampler counts as the only one if no other is announced in its round, and it is either new or also ended the previous round. */
 const isOnly = ({ announced, samplings }: Domain, sampler: number, atUs: number): boolean => {
   if (announced === undefined) return true;
   const isSame = announced.sampler === sampler;

@@ -27,7 +27,7 @@ export const noteStart = (
   const before = domain.clock;
   if (before === undefined) return false;
   if (clock.uptimeMs === undefined) {
-    // The templates are kept, because the signs are less certain than an uptime, and new ones replace them anyway.
+    // Without an uptime the restart is not certain, so the templates are kept until new ones replace them.
     if (!beginsAnew(domain, untilOf(clock) - untilOf(before), packet)) return false;
   } else {
     if (!hasRestarted(before, clock)) return false;

@@ -34,7 +34,7 @@ const OVERTAKEN_MAX = 64;
 const OVERTAKEN_US = 1e6;
 const GAPS_MAX = 16;
 const VOTES_MAX = 4;
-/** No router boots faster, and no packet is overtaken by this much. */
+/** A router needs at least this long to restart, and a reordered packet is never this late. */
 export const BOOT_US = 10e6;
 
 /**

@@ -27,10 +27,8 @@ export type Entries = {
   readonly order: Order<LoggedFlow>;
   readonly handshakes: TlsHandshakes;
   readonly reasons: Reasons;
-  /** The reasons that have been logged since `sinceMs`. */
-  readonly logged: { readonly reasons: Reasons; sinceMs: number };
-  /** Unix ms. */
-  readonly now: () => number;
+  /** Whether a reason for leaving a line out is to be logged. */
+  isNews: (why: string) => boolean;
   readonly counts: Counts;
   /** Flows of this run, and the end of the newest, Unix us. */
   flows: number;
@@ -40,20 +38,11 @@ export type Entries = {
 const LATE =
   'a flow was logged too long after its last packet: raise source.waitS, or shorten the timeouts of the program that writes the log';
 
-/** A log may never be rotated, so its reasons for leaving lines out are logged again after this time. */
-const LOGGED_MS = 3_600_000;
-
-const leaveOut = (
-  { counts, reasons, logged, now, report }: Entries,
-  log: Log,
-  why: string,
-): void => {
+const leaveOut = ({ counts, reasons, isNews, report }: Entries, log: Log, why: string): void => {
   counts.malformed += 1;
   report.emit('rows_malformed', 1);
   countReason(reasons, why);
-  if (Math.abs(now() - logged.sinceMs) >= LOGGED_MS) logged.reasons.clear();
-  if (logged.reasons.size === 0) logged.sinceMs = now();
-  if (!countReason(logged.reasons, why)) return;
+  if (!isNews(why)) return;
   report.log('warn', 'lines of the log are left out', { log: log.path, why, byte: log.end });
 };
 

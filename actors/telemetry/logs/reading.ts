@@ -5,7 +5,7 @@
 
 import { bytesOf } from '#proto/flow-batch.ts';
 import { newLru } from '#proto/lru.ts';
-import { type Account, leftOutIn, mostOf, OTHER_ROWS_MIN } from '../account.ts';
+import { type Account, leftOutIn, mostOf, OTHER_ROWS_MIN, onceAnHour } from '../account.ts';
 import type { LogConfig, TelemetryConfig } from '../config.ts';
 import { rowsOf } from '../exporters/rows.ts';
 import type { TableMark } from '../position.ts';
@@ -97,7 +97,7 @@ const tellLack = (work: Work): void => {
 };
 
 /** Reports the account of the file that has ended, and resets the counts for the next file. */
-const accountFor = ({ entries, log }: Work, fault: string | undefined): Account => {
+const accountFor = ({ entries, log, now }: Work, fault: string | undefined): Account => {
   const { counts, reasons, report } = entries;
   const lack = lackOf(counts, log);
   const account: Account = {
@@ -111,7 +111,7 @@ const accountFor = ({ entries, log }: Work, fault: string | undefined): Account 
   report.log('info', 'log of flows read', { log: log.path, ...counts });
   Object.assign(counts, { lines: 0, other: 0, malformed: 0 });
   reasons.clear();
-  entries.logged.reasons.clear();
+  entries.isNews = onceAnHour(now);
   return account;
 };
 
@@ -214,8 +214,8 @@ export const logReading = (
   const how: Following = { source, report, signal: closed.signal, everyMs: batchDelayMs, now };
   const positions = parsePositions(mark.after);
   const entries: Entries = {
-    ...{ source, report, now, handshakes: newLru(), reasons: new Map(), flows: 0, newestUs: 0 },
-    logged: { reasons: new Map(), sinceMs: 0 },
+    ...{ source, report, handshakes: newLru(), reasons: new Map(), flows: 0, newestUs: 0 },
+    isNews: onceAnHour(now),
     order: orderOf(source.waitS, source.flowsMax),
     counts: { lines: 0, other: 0, malformed: 0 },
   };

@@ -73,7 +73,7 @@ export type Piece = {
   readonly offset: number;
   /** Whether this is the live log, which may grow, and not a rotated file. */
   readonly isCurrent: boolean;
-  /** Whether this is the newest rotated file while the log is missing or empty. Its writer may not have let go of it yet. */
+  /** Whether this is the newest rotated file while the log is missing or empty. Its program may still write to it. */
   readonly mayGrow?: boolean;
 };
 

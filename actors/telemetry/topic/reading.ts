@@ -8,7 +8,7 @@ import { bytesOf, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';
 import { newLru } from '#proto/lru.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { KafkaRefusal } from '#runtime/bus/kafka/faults.ts';
-import { countReason, OTHER_ROWS_MIN, type Reasons } from '../account.ts';
+import { OTHER_ROWS_MIN, onceAnHour } from '../account.ts';
 import type { TelemetryConfig, TopicConfig } from '../config.ts';
 import { isTlsHandshake } from '../logs/format.ts';
 import { type Order, orderOf } from '../logs/order.ts';
@@ -42,7 +42,8 @@ type Work = {
   readonly open: Set<number>[];
   /** Batches that have been emitted but not analysed yet, oldest first. */
   readonly out: (readonly Placed[])[];
-  readonly reasons: Reasons;
+  /** Whether a reason for leaving a record out is to be logged. */
+  readonly isNews: (why: string) => boolean;
   /** Where the previous run stopped. `anew` lists the partitions that were recreated since, for which `from` is void. */
   readonly from: TopicPlace;
   readonly anew: Set<number>;
@@ -58,16 +59,13 @@ type Work = {
 /** Larger than any fetch response, so that records that arrive together are merged together. */
 const RECORDS_MAX = 100_000;
 
-/** A topic has no end and no rotation, so the reasons for leaving records out are forgotten after this time, and logged again. */
-const REASONS_MS = 3_600_000;
-
 const LATE = 'a flow arrived too long after its last packet: raise source.waitS';
 
 const leaveOut = (work: Work, why: string, partition: number, offset: number): void => {
-  const { report, reasons, source, open } = work;
+  const { report, isNews, source, open } = work;
   open[partition]?.delete(offset);
   report.emit('rows_malformed', 1);
-  if (!countReason(reasons, why)) return;
+  if (!isNews(why)) return;
   const { topic } = source;
   report.log('warn', 'records of the topic are left out', { topic, why, partition, offset });
 };
@@ -193,7 +191,6 @@ async function* steps(
   const { topic, group } = source;
   const driver = await connect();
   let newsMs = now();
-  let reasonsMs = newsMs;
   /** The time from the last new flow to the latest successful fetch; 0 during a backlog, which may hold earlier flows. */
   let quietMs = 0;
   let positions = startsOf(work.from);
@@ -205,10 +202,6 @@ async function* steps(
       continue;
     }
     const page = await driver.fetch(topic, group, positions, RECORDS_MAX);
-    if (now() - reasonsMs >= REASONS_MS) {
-      work.reasons.clear();
-      reasonsMs = now();
-    }
     if (page.outcome === 'ok') {
       // Suricata writes statistics every few seconds, also when no flow ends.
       if (take(work, read, paced(work, page)) > 0) newsMs = now();
@@ -238,7 +231,7 @@ export const topicReading = (
   const from = parseTopicPlace(mark.after);
   const work: Work = {
     ...{ source, settings, report, from, next: from.next, rows: mark.rows, others: 0 },
-    ...{ queues: [], ends: [], open: [], out: [], reasons: new Map(), anew: new Set() },
+    ...{ queues: [], ends: [], open: [], out: [], isNews: onceAnHour(now), anew: new Set() },
     order: orderOf(source.waitS, source.flowsMax),
     handshakes: newLru(),
     wasPutBack: false,

@@ -56,7 +56,7 @@ const merged = (
   return [...byId.values()].sort((a, b) => b.committedMs - a.committedMs);
 };
 
-/** The loaded policies as they stand at `nowMs`, the node's time, by which they expire even if no counter tells of it. */
+/** The loaded policies at `nowMs`, the node's time. No counter changes when a policy expires, so expiry is applied here. */
 export const useMerged = (
   first: PolicyPage | undefined,
   pages: readonly PolicyPage[] | undefined,
