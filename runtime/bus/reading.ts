@@ -3,9 +3,9 @@
  * records are read again after a crash and none is lost. This module tracks what to save; the core does the writing.
  */
 import type { Answered, Effects } from '../actor.ts';
-import { BEGINNING, type bus } from './protocol.ts';
+import type { bus } from './protocol.ts';
 import type { Passed } from './read-marks.ts';
-import { type BusRecord, firstOffsets } from './record.ts';
+import type { BusRecord } from './record.ts';
 import { askWhetherSame, onRecognized, RECOGNIZE_RETRY_MS, type Recognized } from './resuming.ts';
 import {
   commitMark,
@@ -88,16 +88,6 @@ export const saveSoon = <T extends string>({ saving, saveMs }: Reading<T>, fx: F
   if (!saving) fx.after(saveMs, { kind: 'save' }, 'save');
 };
 
-/**
- * The partitions in which a fetch began before `asked`, because the topic was replaced. One that stays empty would otherwise keep its
- * old bookmark, and the next start would take the topic for another one and read all of it again.
- */
-export const setBack = (asked: readonly number[], first: readonly number[]): readonly Passed[] =>
-  asked.flatMap((next, partition) => {
-    const begin = first[partition] ?? BEGINNING;
-    return begin < next ? { partition, offset: begin - 1 } : [];
-  });
-
 /** Passes each record to `hear` under the record's trace. If the fetch failed, schedules a retry and returns undefined. */
 export const received = <T extends string>(
   reading: Reading<T>,
@@ -105,21 +95,18 @@ export const received = <T extends string>(
   fx: Fx<T>,
   hear: (record: BusRecord) => void,
 ): readonly BusRecord[] | undefined => {
-  const sub = reading.subs[topic];
-  const asked = sub.positions;
-  const { records, retryMs } = onFetched(sub, result);
+  const { records, setBack, retryMs } = onFetched(reading.subs[topic], result);
   if (retryMs > 0) {
     fx.after(retryMs, { kind: 'poll', topic }, `poll-${topic}`);
     return undefined;
   }
-  const back = setBack(asked, firstOffsets(records, sub.positions));
-  for (const place of back) reading.unsaved.push({ topic, ...place });
+  for (const place of setBack) reading.unsaved.push({ topic, ...place });
   for (const record of records) {
     follow([record], fx, () => hear(record));
     const { partition, offset, timestampMs } = record;
     reading.unsaved.push({ topic, partition, offset, timestampMs });
   }
-  if (records.length + back.length > 0) saveSoon(reading, fx);
+  if (records.length + setBack.length > 0) saveSoon(reading, fx);
   return records;
 };
 

@@ -4,9 +4,9 @@
  * and none is lost.
  */
 import type { Answered, Effects, IoCommands, Resume as ResumeOf } from '../actor.ts';
-import { bus } from './protocol.ts';
+import { BEGINNING, bus } from './protocol.ts';
 import type { Bookmark } from './read-marks.ts';
-import { type BusRecord, decodeRecords, firstOffsets } from './record.ts';
+import { type BusPosition, type BusRecord, decodeRecords, firstOffsets } from './record.ts';
 
 export type Subscription = {
   readonly topic: string;
@@ -85,22 +85,35 @@ export const follow = <Self extends Resume, Io extends IoCommands>(
   body: () => void,
 ): void => followTrace(traceOf(records), fx, body);
 
-/** If `retryMs` is above 0, the fetch failed and must be retried after that delay (50 ms, doubling up to 5 s). */
-export type Fetched = { readonly records: readonly BusRecord[]; readonly retryMs: number };
+export type Fetched = {
+  readonly records: readonly BusRecord[];
+  /**
+   * The place before each partition in which the fetch went back, because the topic was replaced. Whoever keeps bookmarks saves these
+   * too. A partition that stays empty would otherwise keep its old one, and the next start would read the whole topic again.
+   */
+  readonly setBack: readonly BusPosition[];
+  /** If it is above 0, the fetch failed and must be retried after that delay (50 ms, doubling up to 5 s). */
+  readonly retryMs: number;
+};
 
 export const onFetched = (sub: Subscription, result: Answered<typeof bus, 'fetch'>): Fetched => {
   sub.polling = false;
   if (!result.ok || result.value.outcome !== 'ok') {
     const retryMs = Math.min(RETRY_FIRST_MS * 2 ** sub.failures, RETRY_LAST_MS);
     sub.failures = Math.min(sub.failures + 1, 16);
-    return { records: [], retryMs };
+    return { records: [], setBack: [], retryMs };
   }
   sub.failures = 0;
   const records = decodeRecords(result.value.records);
+  const firsts = firstOffsets(records, result.value.positions);
+  const setBack = sub.positions.flatMap((asked, partition) => {
+    const first = firsts[partition] ?? BEGINNING;
+    return first < asked ? { partition, offset: first - 1 } : [];
+  });
   sub.positions = result.value.positions;
   // A recreated topic is read from below the marks, and may have fewer partitions. Open records of the old one stay open.
   sub.marks.splice(sub.positions.length);
-  for (const [p, first] of firstOffsets(records, sub.positions).entries()) {
+  for (const [p, first] of firsts.entries()) {
     sub.marks[p] = Math.min(sub.marks[p] ?? first, first);
     sub.open[p] ??= [];
   }
@@ -108,7 +121,7 @@ export const onFetched = (sub: Subscription, result: Answered<typeof bus, 'fetch
     const open = sub.open[partition]!;
     open.splice(open.findLastIndex((one) => one <= offset) + 1, 0, offset);
   }
-  return { records, retryMs: 0 };
+  return { records, setBack, retryMs: 0 };
 };
 
 /** Marks a record as finished, which means that it will not be needed again. */

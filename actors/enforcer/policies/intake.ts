@@ -9,8 +9,6 @@ import { ok } from '#proto/result.ts';
 import type { Answered } from '#runtime/actor.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
-import { setBack } from '#runtime/bus/reading.ts';
-import { firstOffsets } from '#runtime/bus/record.ts';
 import {
   askWhetherSame,
   onRecognized,
@@ -68,14 +66,12 @@ export const fetched = (
   fx: Fx,
   atMs: number,
 ): void => {
-  const asked = state.updates.positions;
-  const { records, retryMs } = onFetched(state.updates, result);
+  const { records, setBack, retryMs } = onFetched(state.updates, result);
   if (retryMs > 0) return fx.after(retryMs, { kind: 'poll' }, 'poll');
-  const back = setBack(asked, firstOffsets(records, state.updates.positions));
-  if (records.length + back.length === 0) return pollUpdates(state, fx);
+  if (records.length + setBack.length === 0) return pollUpdates(state, fx);
   const id = ++state.fetchedCount;
   const positions = [
-    ...back,
+    ...setBack,
     ...records.map(({ partition, offset, timestampMs }) => ({ partition, offset, timestampMs })),
   ];
   const isForPool = records.length >= POOL_MIN;
