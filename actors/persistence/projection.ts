@@ -11,7 +11,7 @@ import { type RoleBook, rolesBy } from '#proto/roles.ts';
 import { decodeState, validatorKey } from '#proto/state.ts';
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { verifyControl } from '#proto/wire/control.ts';
-import { BEGINNING } from '#runtime/bus/protocol.ts';
+import { positionsOf } from '#runtime/bus/read-marks.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 import type { Client, Database } from './database.ts';
 import {
@@ -180,9 +180,7 @@ export const hasAcks = async (database: Database): Promise<boolean> => {
 /** For each partition of the topic of acknowledgements, the first offset that this database has not been given. */
 export const ackOffsetsIn = async (database: Database): Promise<readonly number[]> => {
   const { rows } = await database.query('SELECT part, next_offset FROM ack_offsets');
-  const known = new Map(rows.map((row) => [Number(row.part), Number(row.next_offset)]));
-  const length = Math.max(-1, ...known.keys()) + 1;
-  return Array.from({ length }, (_, part) => known.get(part) ?? BEGINNING);
+  return positionsOf(new Map(rows.map((row) => [Number(row.part), Number(row.next_offset)])));
 };
 
 /** A client or a pool of them. */

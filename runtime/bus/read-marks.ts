@@ -13,6 +13,13 @@ export const READ_MARKS_TABLE = `
 
 type Mark = { readonly part: number; readonly next: number };
 
+/** Turns the next offsets of some partitions into a position for each, up to the highest. The list is never empty. */
+export const positionsOf = (known: ReadonlyMap<number, number>): readonly number[] =>
+  Array.from(
+    { length: Math.max(0, ...known.keys()) + 1 },
+    (_, part) => known.get(part) ?? BEGINNING,
+  );
+
 export const readMarks = (store: Store) => {
   const marks = store.statement<[string], Mark>(
     'SELECT part, next FROM read_marks WHERE topic = ?',
@@ -27,9 +34,7 @@ export const readMarks = (store: Store) => {
     positions: (topic: string): readonly number[] => {
       // A partition that was set back may no longer exist, and a position for it would make the bus read the whole topic again.
       const begun = marks.all(topic).filter(({ next }) => next !== BEGINNING);
-      const known = new Map(begun.map(({ part, next }) => [part, next]));
-      const partitions = Math.max(0, ...known.keys()) + 1;
-      return Array.from({ length: partitions }, (_, part) => known.get(part) ?? BEGINNING);
+      return positionsOf(new Map(begun.map(({ part, next }) => [part, next])));
     },
     /**
      * Has to be called within a transaction. Positions must come in the order in which they were
