@@ -44,6 +44,9 @@ export const tick = (
 export const watchedAt = ({ nowS, skippedS }: Clock, atS: number): number =>
   Math.min(atS, (nowS || atS) + JUMP_S) - skippedS;
 
+/** The watched time of the latest flow, s. */
+export const watchedNow = (clock: Clock): number => watchedAt(clock, clock.nowS);
+
 /** Whether the flow is within `withinS` of `atS`, which may be in the future if the clock has been set back. */
 export const isWithin = (withinS: number, atS: number, { beganS, endedS }: Span): boolean =>
   beganS - atS <= withinS && atS - endedS <= withinS;

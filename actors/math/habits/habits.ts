@@ -11,7 +11,7 @@ import type { MathConfig } from '../config.ts';
 import { type Customs, newCustoms } from '../forest/customs.ts';
 import { type Fetches, isAfterProgram } from './after-program.ts';
 import { type Callbacks, listen, newCallbacks } from './callbacks.ts';
-import { tick, watchedAt } from './clock.ts';
+import { tick, watchedNow } from './clock.ts';
 import { type Contact, contactOf } from './contact.ts';
 import { type Control, grasp, newControl } from './control.ts';
 import { type DeadEnds, heedDeadEnd } from './dead-ends.ts';
@@ -283,7 +283,7 @@ const judgeContact = (
   subject: number,
 ): Accusation[] => {
   const { home, hosts } = habits;
-  const nowS = watchedAt(hosts.clock, hosts.clock.nowS);
+  const nowS = watchedNow(hosts.clock);
   acquaint(home, contact.from, contact.to, nowS);
   const isNear = networkOf(contact.from) === networkOf(contact.to);
   const staysIn = isHome(home, contact.to) || isNear;

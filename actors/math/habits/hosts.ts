@@ -1,6 +1,6 @@
 /** What is remembered of each host that initiates conversations, and of the other hosts that contact its peers. */
 import { evict, type Lru, newLru, peek, remove, sizeOf, touch } from '#proto/lru.ts';
-import { type Clock, newClock, watchedAt } from './clock.ts';
+import { type Clock, newClock, watchedAt, watchedNow } from './clock.ts';
 
 type Role = 'answersNames' | 'isCalled';
 type Mark = Role | 'suspect';
@@ -148,7 +148,7 @@ const hasLeft = (host: Host | undefined, nowS: number): boolean =>
 /** Guests and reassigned addresses add up over months, and would make a service rare that all remaining hosts use. */
 const isPopularNow = (hosts: Hosts, audience: readonly string[]): boolean => {
   const { known, clock } = hosts;
-  const nowS = watchedAt(clock, clock.nowS);
+  const nowS = watchedNow(clock);
   if (hosts.departed === undefined || Math.abs(nowS - hosts.departed.atS) > RECOUNTED_AFTER_S) {
     hosts.departed = { count: known.values.filter((one) => hasLeft(one, nowS)).length, atS: nowS };
   }

@@ -2,7 +2,7 @@
 import { lruOf } from '#proto/lru.ts';
 import type { MathConfig } from '../config.ts';
 import { upgradeCustoms } from '../forest/customs.ts';
-import { newClock, watchedAt } from './clock.ts';
+import { newClock, watchedNow } from './clock.ts';
 import { type Habits, newHabits } from './habits.ts';
 
 const isRecord = (value: unknown): value is { [field: string]: unknown } =>
@@ -23,7 +23,7 @@ const convertMaps = (saved: unknown, empty: unknown): void => {
 const dateControllers = ({ home, hosts: { clock } }: Habits): void => {
   const { values } = home.controllers;
   for (const [slot, atS] of values.entries()) {
-    if (typeof atS !== 'number') values[slot] = watchedAt(clock, clock.nowS);
+    if (typeof atS !== 'number') values[slot] = watchedNow(clock);
   }
 };
 

@@ -8,7 +8,7 @@ import { FLOW, floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch
 import { newLru } from '#proto/lru.ts';
 import { isPrivate, isPrivateAt } from '#proto/private-networks.ts';
 import type { MathConfig } from '../config.ts';
-import { watchedAt } from '../habits/clock.ts';
+import { watchedNow } from '../habits/clock.ts';
 import { type Contact, contactOf } from '../habits/contact.ts';
 import type { Accusation, Habits } from '../habits/habits.ts';
 import { isHome } from '../habits/home.ts';
@@ -87,7 +87,7 @@ const judgeDomain = (
   contact: Contact,
 ): Judged | undefined => {
   const hosts = takeStock(census, contact);
-  const copied = copyDirectory(home, contact, watchedAt(clock, clock.nowS));
+  const copied = copyDirectory(home, contact, watchedNow(clock));
   const tickets = collectTickets(domain, contact);
   const logins = goThrough(chains, contact);
   const reasons =
