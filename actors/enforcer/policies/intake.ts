@@ -111,7 +111,9 @@ const policiesOf = (verifications: Verifications): ReadonlySet<string> => {
   return named;
 };
 
+/** The removals whose ids newer policies of the same fetch have taken. Most fetches remove nothing. */
 const supersededIn = (removed: readonly Entry[], verifications: Verifications): Set<Entry> => {
+  if (removed.length === 0) return new Set();
   const updates = verifications.flatMap((one) => (one.ok ? one.value : []));
   const byId = Map.groupBy(updates, ({ id }) => id);
   return new Set(

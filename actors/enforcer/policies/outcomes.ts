@@ -131,10 +131,13 @@ export const enforced = (
   // Readers take the last acknowledgement of an id for its state. So a removal comes last, unless a newer policy has taken its id.
   for (const [k, entry] of batch.remove.entries()) {
     const outcome = outcomes[batch.apply.length + k]!;
-    if (entry.rule.action !== 'remove') end(entry, atMs, fx);
-    else if (batch.superseded?.has(entry))
-      drafts.unshift(recordRemoval(state, entry, outcome, fx, atMs));
-    else drafts.push(recordRemoval(state, entry, outcome, fx, atMs));
+    if (entry.rule.action !== 'remove') {
+      end(entry, atMs, fx);
+      continue;
+    }
+    const ack = recordRemoval(state, entry, outcome, fx, atMs);
+    if (batch.superseded?.has(entry)) drafts.unshift(ack);
+    else drafts.push(ack);
   }
   const waitMs = outcomes.some((one) => !one.ok)
     ? RETRY_MS

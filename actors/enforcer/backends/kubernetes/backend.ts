@@ -115,11 +115,11 @@ const wantedIn = (
   const made = new Map<string, readonly Body[]>();
   return (group) => {
     const key = `${group.namespace} ${group.direction}`;
+    const known = made.get(key);
+    if (known !== undefined) return known;
     const own = view.own.get(group.namespace) ?? [];
-    const names = own.map(({ name }) => name);
-    const spread = isInPlace ? blocksIn(options, group, names) : undefined;
-    const bodies =
-      made.get(key) ?? bodiesFor(options, group, asWritten(wishes, frozen, own, group), spread);
+    const spread = isInPlace ? blocksIn(options, group, own) : undefined;
+    const bodies = bodiesFor(options, group, asWritten(wishes, frozen, own, group), spread);
     made.set(key, bodies);
     return bodies;
   };

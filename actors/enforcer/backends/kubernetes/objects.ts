@@ -106,12 +106,12 @@ const shardName = (base: string, { family, low, prefix }: Network): string =>
 export const blocksIn = (
   site: Site,
   { direction }: Group,
-  names: readonly string[],
+  own: readonly { readonly name: string }[],
 ): readonly Network[] => {
   const start = `${baseName(site, groupName(site, direction))}-v`;
-  return names
-    .filter((name) => name.startsWith(start))
-    .map((name) => {
+  return own
+    .filter(({ name }) => name.startsWith(start))
+    .map(({ name }) => {
       const [family, low, prefix] = name.slice(start.length).split('-');
       return { family: family === '4' ? 4 : 6, low: BigInt(`0x${low}`), prefix: Number(prefix) };
     });
