@@ -261,13 +261,10 @@ test('consensus names the validators that the chain has convicted, and says noth
 });
 
 test('anomalies are filtered by feedback, and a full page leads to the next', () => {
+  const nth = (_: unknown, n: number) => anomalyOf(`a${n}`, { detectedAtMs: 1000 - n });
   const host = hostOf({
     'feedback.list': ({ limit }) => ({
-      anomalies: json(
-        Array.from({ length: Number(limit) }, (_, n) =>
-          anomalyOf(`a${n}`, { detectedAtMs: 1000 - n }),
-        ),
-      ),
+      anomalies: json(Array.from({ length: Number(limit) }, nth)),
       total: 7,
     }),
   });
@@ -275,7 +272,9 @@ test('anomalies are filtered by feedback, and a full page leads to the next', ()
   const page = host.view<AnomalyList>({ kind: 'anomalies', ...filter });
   expect(host.asked()[0]).toMatchObject({ to: 'feedback', message: { kind: 'list', ...filter } });
   expect(page.total).toBe(7);
-  expect(page.next).toMatch('/anomalies?state=COMMITTED&severity=5&limit=3&before=998&beforeId=a2');
+  expect(page.next).toBe(
+    '/api/v1/anomalies?state=COMMITTED&severity=5&limit=3&before=998&beforeId=a2',
+  );
 });
 
 test('the last page of anomalies has no next', () => {
