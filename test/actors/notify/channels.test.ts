@@ -1,8 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { createSocket, Socket } from 'node:dgram';
 import { once } from 'node:events';
-import fs, { writeFileSync } from 'node:fs';
-import { syncBuiltinESMExports } from 'node:module';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -14,6 +13,7 @@ import { config } from '#actors/notify/config.ts';
 import type { Channel, Notice } from '#actors/notify/notice.ts';
 import { plain } from '#proto/text.ts';
 import { resolveNamesTo } from '#test/kit/machine/dual-stack.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { closeReceivers, hangUp, httpReceiver, silence, status, tcpReceiver } from './receivers.ts';
 
@@ -314,16 +314,9 @@ test('CEF without a free file descriptor is a failed attempt, and no crash', asy
   const syslog = { host: '127.0.0.1', port, transport: 'tcp', format: 'cef' };
   const settings = config.parse({ syslog });
   const send = (await openChannels(settings, { node: 'n1', now: () => NOW_MS })).get('syslog')!;
-  const reading = vi.spyOn(fs, 'readFileSync').mockImplementation(() => {
-    throw Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
-  });
-  syncBuiltinESMExports();
-  onTestFinished(() => {
-    reading.mockRestore();
-    syncBuiltinESMExports();
-  });
-  expect(await send(notice, new AbortController().signal)).toEqual({
+  const sending = () => send(notice, new AbortController().signal);
+  expect(await shortOfFiles('package.json', sending)).toEqual({
     outcome: 'failed',
-    detail: 'EMFILE: too many open files',
+    detail: `EMFILE: too many open files, open '${new URL('../../../package.json', import.meta.url)}'`,
   });
 });

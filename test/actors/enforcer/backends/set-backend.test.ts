@@ -59,7 +59,8 @@ const slowKernel = (slow: { writeMs: number; readMs: number; isOvertaken?: boole
     },
     remove: async () => ok(undefined),
   };
-  return { clock, until, driver, backend: setBackend(driver, () => clock.nowMs) };
+  const blocked = () => [...until.values()].flatMap((all) => [...all.keys()]).sort();
+  return { clock, until, blocked, driver, backend: setBackend(driver, () => clock.nowMs) };
 };
 
 test.each([
@@ -122,7 +123,7 @@ const blockOf = (ip: string) => entryOf({ target: { ips: [ip], direction: 'ingre
 
 /** An agent has blocked `OLD` and restarts, and the firewall refuses every rewrite that has `REFUSED`. */
 const afterFailedRestore = async () => {
-  const { clock, until, driver, backend: before } = slowKernel({ writeMs: 0, readMs: 0 });
+  const { clock, blocked, driver, backend: before } = slowKernel({ writeMs: 0, readMs: 0 });
   const old = { ...blockOf(OLD), status: 'failed' as const, appliedAtMs: clock.nowMs };
   await before.restore([old], clock.nowMs);
   const replace: Driver['replace'] = async (sets, ...rest) =>
@@ -132,7 +133,6 @@ const afterFailedRestore = async () => {
   const backend = setBackend({ ...driver, replace }, () => clock.nowMs);
   const outcomes = await backend.restore([old, blockOf(REFUSED)], clock.nowMs);
   expect(outcomes).toMatchObject([{ ok: false }, { ok: false }]);
-  const blocked = () => [...until.values()].flatMap((all) => [...all.keys()]).sort();
   return { clock, backend, old, blocked };
 };
 
@@ -161,7 +161,7 @@ const NO_MODULE = { code: 'no-kernel-support', reason: 'no REJECT' } as const;
 
 /** A kernel that refuses the action `reject`, and the next `kernel.failures` writes, trials and probes. */
 const withoutReject = () => {
-  const { clock, until, driver } = slowKernel({ writeMs: 0, readMs: 0 });
+  const { clock, until, blocked, driver } = slowKernel({ writeMs: 0, readMs: 0 });
   const kernel = { failures: 0 };
   const answer = (sets: readonly SetSpec[]) => {
     if (kernel.failures-- > 0) return err({ code: 'rejected', reason: 'busy' } as const);
@@ -175,7 +175,6 @@ const withoutReject = () => {
     { ...driver, replace, trySet: async (set) => answer([set]), probe: async () => answer([]) },
     () => clock.nowMs,
   );
-  const blocked = () => [...until.values()].flatMap((all) => [...all.keys()]).sort();
   return { clock, until, kernel, replace, backend, blocked };
 };
 
@@ -209,7 +208,7 @@ test.each([1, 2, 3, 4])('%i failed calls in a row lift no block', async (failure
 });
 
 test('an outage that the probe does not notice lifts no block when it is over', async () => {
-  const { clock, until, driver } = slowKernel({ writeMs: 0, readMs: 0 });
+  const { clock, blocked, driver } = slowKernel({ writeMs: 0, readMs: 0 });
   let isDown = false;
   const busy = err({ code: 'rejected', reason: 'ip6tables-restore: busy' } as const);
   const replace: Driver['replace'] = async (...given) => (isDown ? busy : driver.replace(...given));
@@ -223,8 +222,5 @@ test('an outage that the probe does not notice lifts no block when it is over', 
   await backend.change([blockOf(REFUSED)], [], clock.nowMs);
   isDown = false;
   await backend.change([blockOf(NEW)], [], clock.nowMs);
-  expect([...until.values()].flatMap((all) => [...all.keys()]).sort()).toEqual([
-    NEW,
-    '2001:db8::7',
-  ]);
+  expect(blocked()).toEqual([NEW, '2001:db8::7']);
 });
