@@ -11,7 +11,7 @@ const DATA_DIR = './data';
 const NODE_OPTIONS = { data: { type: 'string' }, node: { type: 'string' } } as const;
 
 export const NODE_USAGE = `The running node is found by its data folder: --data <folder>, else that of the topology file, if one
-is given, else ./data. --node <name> says which of several nodes is meant.`;
+is given, else CYBERMESH_NODE__DATADIR, else ./data. --node <name> says which of several nodes is meant.`;
 
 /** Resolves the arguments to a data folder. On failure, it prints the error and returns an exit code. */
 export const dataDirOf = async (
@@ -21,7 +21,7 @@ export const dataDirOf = async (
   name?: string,
 ): Promise<Result<string, number>> => {
   if (file === undefined || data !== undefined) {
-    const folder = path.resolve(data ?? DATA_DIR);
+    const folder = path.resolve(data ?? (process.env.CYBERMESH_NODE__DATADIR || DATA_DIR));
     // Each of several nodes has a subfolder, which --data may name already.
     const own = path.join(folder, name ?? '');
     return ok(existsSync(controlPath(folder)) || !existsSync(own) ? folder : own);

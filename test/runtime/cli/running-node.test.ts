@@ -20,6 +20,13 @@ test('--data says which node is meant, also beside a topology', async () => {
   expect(await asked('inspect', 'bus', file, '--data', made.path)).toBe(made.path);
 });
 
+test('without --data, the variable that gave a node its data folder also finds it', async () => {
+  vi.stubEnv('CYBERMESH_NODE__DATADIR', made.path);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(await asked('status')).toBe(made.path);
+  expect(await asked('status', '--data', `${made.path}/other`)).toBe(`${made.path}/other`);
+});
+
 test('a data folder that no node could use is refused with the reason', async () => {
   const errorAt = async (data: string) => (await commandLine('status', '--data', data)).err;
   expect(await errorAt(path.join(ROOT, 'config/local.yaml'))).toContain('it is not a folder');
