@@ -1,20 +1,28 @@
-/** Checks that no policy can cut off the routers whose flows the same node reads. */
-import { actorsOf, type TopologyCheck, type TopologyView } from '#runtime/topology/view.ts';
+/** Checks a real firewall against the sources of the same node. */
+import {
+  actorsOf,
+  type TopologyCheck,
+  type TopologyView,
+  type TopologyWarn,
+} from '#runtime/topology/view.ts';
 import type { EnforcerConfig } from './config.ts';
 import { parseFailsafe } from './guardrails/failsafe-ports.ts';
 
 type Source = { readonly kind: string; readonly port?: number };
 
+const sourcesOf = (topology: TopologyView): readonly Source[] =>
+  actorsOf(topology, 'telemetry').map(
+    ({ config }) => (config as { readonly source: Source }).source,
+  );
+
 /** UDP ports on which telemetry listens. Port 0 is skipped, because it picks a free port that is not known in advance. */
 const portsOfRouters = (topology: TopologyView): readonly number[] =>
-  actorsOf(topology, 'telemetry').flatMap(({ config }) => {
-    const { kind, port } = (config as { readonly source: Source }).source;
-    return kind === 'netflow' && port ? [port] : [];
-  });
+  sourcesOf(topology).flatMap(({ kind, port }) => (kind === 'netflow' && port ? [port] : []));
 
 /** Backends that filter what this host itself receives. */
 const ON_THIS_HOST: readonly EnforcerConfig['backend'][] = ['nftables', 'iptables'];
 
+/** No policy may cut off the routers whose flows the node reads. */
 export const check: TopologyCheck = (topology) => {
   const ports = portsOfRouters(topology);
   return actorsOf(topology, 'enforcer').flatMap(({ path, config }) => {
@@ -29,5 +37,16 @@ export const check: TopologyCheck = (topology) => {
         path: `${path}.config.failsafePorts`,
         message: `add udp/${port}, where telemetry receives the flows of routers: a policy could cut them off`,
       }));
+  });
+};
+
+/** The default source is made-up traffic, whose private addresses may belong to real hosts. */
+export const warn: TopologyWarn = (topology) => {
+  if (!sourcesOf(topology).some(({ kind }) => kind === 'synthetic')) return [];
+  return actorsOf(topology, 'enforcer').flatMap(({ path, config }) => {
+    const { backend } = config as EnforcerConfig;
+    if (backend === 'noop') return [];
+    const message = `${backend} enforces policies that come from made-up traffic: name a real source with --source`;
+    return [{ path: `${path}.config.backend`, message }];
   });
 };

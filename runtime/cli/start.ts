@@ -9,6 +9,7 @@ import { openLog } from '#runtime/log.ts';
 import { type Report, reportOf, reportTable } from '#runtime/metrics/report.ts';
 import { actorNodes, type Snapshot } from '#runtime/metrics/snapshot.ts';
 import { loadTopology } from '#runtime/topology/load.ts';
+import { formatProblem } from '#runtime/topology/problem.ts';
 import type { Topology } from '#runtime/topology/topology.ts';
 import { readArguments, readDuration } from './arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from './command.ts';
@@ -191,6 +192,9 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
   const givenUp = failureIn(events);
   const hide = show(events, display);
   try {
+    for (const warning of topology.warnings()) {
+      display.say({ level: 'warn', actor: 'runtime', text: formatProblem(warning), fields: {} });
+    }
     const genesis = await prepareActors(topology.view, actorsRoot);
     if (!genesis.ok) return ended(failure(io, genesis.error));
     const record = await recordOf(topology.view, actorsRoot);

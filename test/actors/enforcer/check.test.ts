@@ -34,3 +34,16 @@ test('another port that a policy could close is refused, with the setting that o
 test('where no firewall of this host is changed nothing has to be open', async () => {
   expect(await problemsWith(port(9995), backend('noop'))).toEqual([]);
 });
+
+test('a real firewall behind made-up traffic gives a warning', async () => {
+  const warningsWith = async (...set: string[]) => {
+    const result = await loadTopology('config/local.yaml', { cwd: ROOT, env: {}, set });
+    return result.ok ? result.value.warnings().map(({ message }) => message) : result.error;
+  };
+  expect(await warningsWith(backend('nftables'))).toEqual([
+    'nftables enforces policies that come from made-up traffic: name a real source with --source',
+  ]);
+  expect(await warningsWith(backend('noop'))).toEqual([]);
+  const real = 'detection.telemetry.config.source.kind=netflow';
+  expect(await warningsWith(backend('nftables'), real)).toEqual([]);
+});

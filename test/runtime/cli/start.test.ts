@@ -61,11 +61,12 @@ test('without a terminal each log line is JSON with level and actor, and hides s
   expect(done.stderr).not.toContain('hunter2');
 });
 
-test('a finite source ends the run, however short it is', async () => {
+test('a finite source ends the run, however short it is, and warnings of actors are in the log', async () => {
   const more = ['-o', 'json', '--set=ticker.config.completeAfter=1'];
   const done = await cybermesh(start('tick.yaml', ...more).args);
   expect(done.code).toBe(0);
   expect(JSON.parse(done.stdout)).toHaveProperty('consensus');
+  expect(done.stderr).toMatch(/"level":"warn".*ticker\.config\.completeAfter: one tick is little/);
 });
 
 test('a run that an actor calls useless ends with its sentence and exit code 1', async () => {
