@@ -245,7 +245,9 @@ const fetch = (
     after[record.partition] = record.offset + 1;
     if (bytes > FETCH_BYTES_MAX) break;
   }
-  return { outcome: 'ok', records, positions: after };
+  // A partition whose records have all been deleted yields none that could move the position, but readers wait until they reach its end.
+  const isAll = records.length < recordsMax && bytes <= FETCH_BYTES_MAX;
+  return { outcome: 'ok', records, positions: isAll ? [...ends] : after };
 };
 
 const recordAt = ({ next, log }: Book, topic: string, place: BusPosition): RecordAt => {

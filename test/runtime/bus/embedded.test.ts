@@ -123,6 +123,16 @@ test('fewer partitions in the settings hide no records that are in the log', asy
   await bus.close();
 });
 
+test('a reader reaches the end of a partition whose records have all been deleted', async () => {
+  const bus = open('emptied', 50_000);
+  await bus.publish([{ ...large, key: 'y' }, large, large]);
+  const { ends } = await bus.ends('a', 'g');
+  expect(ends.toSorted()).toEqual([0, 1, 2]);
+  const got = await bus.fetch('a', 'g', [], 10);
+  expect(got).toMatchObject({ records: { length: 2 }, positions: ends });
+  await bus.close();
+});
+
 test('a start does not read the records that the log has gathered', async () => {
   const before = open('gathered', 1 << 30);
   await before.publish(Array(200).fill(large));
