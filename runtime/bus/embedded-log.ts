@@ -70,8 +70,10 @@ const DROP_RECORDS_MAX = 128;
 
 /** Statements that free room in a topic. */
 const droppingOf = (store: Store) => {
-  const floors = store.statement<[string], { part: number; floor: number }>(
-    'SELECT part, min(next) AS floor FROM marks WHERE topic = ? GROUP BY part',
+  /** A group has no mark in a partition that was added after its last commit, and has finished nothing there. */
+  const floors = store.statement<[string, string], { part: number; floor: number }>(
+    `SELECT part, min(next) AS floor FROM marks WHERE topic = ? GROUP BY part
+     HAVING count(*) = (SELECT count(DISTINCT grp) FROM marks WHERE topic = ?)`,
   );
   /** The group that has finished least, and so holds back most records. */
   const last = store.statement<[string], { grp: string }>(
@@ -108,7 +110,7 @@ const droppingOf = (store: Store) => {
      */
     dropFinished: (topic: string): number => {
       let freed = 0;
-      for (const { part, floor } of floors.all(topic)) {
+      for (const { part, floor } of floors.all(topic, topic)) {
         const first = head.get(topic, part)?.offset ?? floor;
         if (first < floor)
           freed += dropBelow(topic, part, Math.min(floor, first + DROP_RECORDS_MAX));

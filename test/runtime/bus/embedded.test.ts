@@ -160,3 +160,19 @@ test('the size of a topic is known after records were dropped, and in a log of r
   old.close();
   expect(sizes()).toEqual([2 * 20_065, 0]);
 });
+
+test('a partition that was added keeps its records for a group that has not read it yet', async () => {
+  const before = open('more', 50_000, [], 1);
+  for (const group of ['fast', 'slow']) await before.commit('a', group, [0]);
+  await before.close();
+  const bus = open('more', 50_000, []);
+  const added = { ...large, key: 'y' };
+  expect(await bus.publish([added, added])).toMatchObject([{ partition: 1 }, { partition: 1 }]);
+  await bus.commit('a', 'fast', (await bus.ends('a', 'fast')).ends);
+  await bus.publish([large]);
+  const got = await bus.fetch('a', 'slow', [], 10);
+  expect(got.outcome === 'ok' && got.records.map(({ key }) => key)).toEqual(['y', 'y']);
+  await bus.commit('a', 'slow', (await bus.ends('a', 'slow')).ends);
+  expect(await bus.publish([large])).toMatchObject([{ outcome: 'ok' }]);
+  await bus.close();
+});
