@@ -25,6 +25,7 @@ type Fx = Effects<Self, Commands>;
 const HOUR_MS = 3_600_000;
 const COUNTERS = 2 ** 32;
 const TURN_MS = 10_000;
+const QUIET_TURN_MS = 60_000;
 
 const isFresh = (state: State, release: Release, atMs: number): boolean =>
   release.tsMs > 0 && Math.abs(atMs - release.tsMs) < state.config.resignAfterMs;
@@ -52,13 +53,12 @@ const beginTurn = ({ published }: State, entry: Entry, atMs: number): void => {
 };
 
 /**
- * While the bus takes other detections, one that it keeps refusing has to give up its place among those that are retried. Otherwise
- * the detections for a partition without a leader would keep all places from those that have failed only once. The next turn costs
- * a release, so a turn ends only when the limiter has one to spare.
+ * A detection that the bus keeps refusing has to give up its place among those that are retried. Otherwise the detections for a
+ * partition without a leader would keep all places from those that have failed only once. A turn is longer while nothing is published,
+ * because the whole bus is probably away then. The next turn costs a release, so a turn ends only when the limiter has one to spare.
  */
 const isTurnOver = (state: State, { turn }: Entry, atMs: number): boolean =>
-  state.published > turn.published &&
-  atMs - turn.beganMs >= TURN_MS &&
+  atMs - turn.beganMs >= (state.published > turn.published ? TURN_MS : QUIET_TURN_MS) &&
   untilFree(state.limiter, atMs) === 0;
 
 /** Releases as many detections as the limiter, the entities and `inFlightMax` allow. */
@@ -176,9 +176,9 @@ const onPublishAgain = (
 ): void => {
   const from = state.publishers[partOf(state, message.topic)];
   const entry = state.entries.get(pausing(from, message)!.row)!;
-  const isRepeated = state.repeating.has(entry.row) && isFresh(state, entry.release, atMs);
-  if (isRepeated) {
-    if (!isTurnOver(state, entry, atMs)) return publishAgain(from, message, fx);
+  if (state.repeating.has(entry.row)) {
+    const goesOn = isFresh(state, entry.release, atMs) && !isTurnOver(state, entry, atMs);
+    if (goesOn) return publishAgain(from, message, fx);
     // Later detections of its entity cannot overtake it, because the entity stays busy.
     state.entries.delete(entry.row);
     state.entries.set(entry.row, entry);

@@ -157,6 +157,22 @@ test('after an outage, detections for a partition that is back do not wait for o
   expect(order.indexOf(0)).toBeLessThan(order.indexOf(5));
 });
 
+test.for([240_000, 5000])(
+  'they do not wait either when no detection has been published since the outage, with resignAfterMs %i',
+  (resignAfterMs) => {
+    const one = world({
+      file: storeFile(),
+      settings: { inFlightMax: 2, resignAfterMs },
+      mood: (_, atMs, __, key) =>
+        key.startsWith('10.9.') || atMs < START_MS + 2000 ? 'unavailable' : 'ok',
+    });
+    const entities = ['10.9.9.1', '10.9.9.2', '10.1.1.1'];
+    for (const [n, entity] of entities.entries()) one.tell(messageOf(detection(n, entity), n));
+    one.run(START_MS + 70_000);
+    expect(anomalies(one.bus).map(({ key }) => key)).toEqual(['10.1.1.1']);
+  },
+);
+
 test('retries that take turns do not use up a low rate limit', () => {
   const one = world({
     file: storeFile(),
@@ -172,7 +188,7 @@ test('retries that take turns do not use up a low rate limit', () => {
   expect(anomalies(one.bus)).toHaveLength(20);
 });
 
-test('while the bus is away each detection is tried once, and only the oldest again and again', () => {
+test('in the first minute without a bus each detection is tried once, and only the oldest again and again', () => {
   const tries = new Map<string, number>();
   const one = world({
     file: storeFile(),
@@ -183,7 +199,7 @@ test('while the bus is away each detection is tried once, and only the oldest ag
     },
   });
   for (let n = 1; n <= 8; n += 1) one.tell(messageOf(detection(n), n));
-  one.run(START_MS + 300_000);
+  one.run(START_MS + 59_000);
   const repeated = [...tries].filter(([, count]) => count > 1).map(([key]) => key);
   expect(repeated).toEqual(['10.0.0.1', '10.0.0.2']);
 });
