@@ -210,6 +210,19 @@ const logStranger = (state: State, item: Item, detail: string, fx: Fx, atMs: num
   fx.log('warn', STRANGER, { key: hex(item.claims[0]?.publicKey ?? EMPTY), detail });
 };
 
+/**
+ * The chain does not remember old orders, so a validator that reads one late cannot tell whether the others have committed it. The
+ * usual detail would blame the sender's clock and suggest that the order is not in force.
+ */
+const explained = (fault: Fault, chain: Chain, item: Item, atMs: number): Fault => {
+  const { kind, sentMs, tsMs } = item;
+  const wasOnTime = Math.abs(sentMs - tsMs) <= chain.context.parameters.blockTimeSkewMs;
+  const isReadLate = wasOnTime && atMs > Math.max(sentMs, tsMs);
+  if (kind !== 'policy' || fault.code !== 'timestamp' || !isReadLate) return fault;
+  const detail = `read ${atMs - sentMs} ms after the time of its record; validators that read it earlier may have committed it`;
+  return { ...fault, detail };
+};
+
 /** Judges a record of a topic whose signatures have been verified. */
 export const receive = (
   state: State,
@@ -232,7 +245,7 @@ export const receive = (
   }
   if (!judged.ok) {
     const { code, detail } = judged.error;
-    bury(state, item, place, judged.error, fx);
+    bury(state, item, place, explained(judged.error, chain, item, atMs), fx);
     if (code === 'unknown-producer') logStranger(state, item, detail, fx, atMs);
     if (!known) reportRejected(state, item, code, atMs);
     return undefined;

@@ -185,3 +185,20 @@ test('an order that waits for a quorum is not taken for committed because its no
   expect(ingest.take()).toEqual([other]);
   before.executor.close();
 });
+
+test('the dead letter of an order that is read too late does not blame the clock of its sender', () => {
+  const ingest = ingestHost({}, genesis);
+  const sentMs = ingest.driver.nowMs;
+  ingest.advance(10 * MINUTE_MS);
+  ingest.send({ kind: 'included', height: 1, timeMs: ingest.driver.nowMs, ids: [] });
+  for (const [counter, timestampMs] of [sentMs, ingest.driver.nowMs].entries()) {
+    const value = policyTx({}, { counter, tsMs: sentMs }).bytes;
+    appendTo(ingest.bus, TOPICS.policy, { key: 'k', value, headers: {}, timestampMs });
+  }
+  ingest.redeliver(TOPICS.policy, 0);
+  expect(letters(ingest)).toEqual(['timestamp@0', 'timestamp@1']);
+  expect(recordsIn(ingest.bus, TOPICS.dlq).map(({ headers }) => headers['error-detail'])).toEqual([
+    expect.stringMatching(/^read 600000 ms after .* may have committed it$/),
+    expect.stringMatching(/^\d+ ms off/),
+  ]);
+});
