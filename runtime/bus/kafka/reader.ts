@@ -13,6 +13,7 @@ import type { Health } from './health.ts';
 import type { Link } from './link.ts';
 import { byLeader, EARLIEST, LATEST, READ_COMMITTED, reachableOffsetsOf } from './offsets.ts';
 import type { KafkaSettings } from './settings.ts';
+import { type TransactionWatch, transactionWatch } from './transactions.ts';
 import { within } from './waiting.ts';
 
 export const FETCH_BYTES = 1 << 20;
@@ -207,9 +208,10 @@ const oldestFirst = (lists: readonly (readonly BusRecord[])[]): readonly BusReco
     .sort((a, b) => a.atMs - b.atMs)
     .map(({ record }) => record);
 
-const read = async (asked: Asked, turns: Turns): Promise<Page> => {
+const read = async (asked: Asked, turns: Turns, watch: TransactionWatch): Promise<Page> => {
   const { positions } = asked;
   const { found, failure } = await request(asked, turns);
+  watch(asked.topic, found);
   const after = [...positions];
   const ends = [...positions];
   const lists: (readonly BusRecord[])[] = [];
@@ -293,6 +295,7 @@ export type Reader = {
 export const openReader = (link: Link, settings: KafkaSettings, health: Health): Reader => {
   const shelves = new Map<string, Shelf>();
   const turns = openTurns();
+  const watch = transactionWatch(health, settings.now);
   // A consumer that times out on a slow broker retries from the same positions. The retry reuses the response to the first request,
   // even if that response arrived between the two calls.
   const asked = new Map<string, { next: readonly number[]; page: Promise<Page> }>();
@@ -300,11 +303,11 @@ export const openReader = (link: Link, settings: KafkaSettings, health: Health):
   const turn = async (topic: string, group: string, from: readonly number[]): Promise<Page> => {
     const asked = { link, topic, positions: from };
     try {
-      return await read(asked, turns);
+      return await read(asked, turns, watch);
     } catch (error) {
       link.blame(topic, error);
       if (kafkaTypeOf(error) !== OUT_OF_RANGE) throw error;
-      return read({ ...asked, positions: await mended(asked, settings, group) }, turns);
+      return read({ ...asked, positions: await mended(asked, settings, group) }, turns, watch);
     }
   };
   const pageOf = (topic: string, group: string, from: readonly number[]): Promise<Page> => {

@@ -9,13 +9,13 @@ import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const SMALL = 1000;
 
-const open = ({ link }: Pick<Partitions, 'link'>, partitions: number, from = 0) => {
+const open = ({ link }: Pick<Partitions, 'link'>, partitions: number, from = 0, now = Date.now) => {
   const troubles = new Map<string, unknown>();
   const health: Health = {
     failed: (scope, error) => void troubles.set(scope, error),
     worked: (scope) => void troubles.delete(scope),
   };
-  const settings: Partial<KafkaSettings> = { now: Date.now, say: () => {}, ends: () => {} };
+  const settings: Partial<KafkaSettings> = { now, say: () => {}, ends: () => {} };
   const reader = openReader(link, settings as KafkaSettings, health);
   let positions: readonly number[] = Array.from({ length: partitions }, () => from);
   const next = async (): Promise<string[]> => {
@@ -125,3 +125,24 @@ test.for([0, 1, 2, 3, 4])(
     expect(await open({ link }, 1, from).next()).toEqual(['b3']);
   },
 );
+
+test('the log learns of a transaction that stays open, but not of those that follow each other', async () => {
+  const found = { partition: 0, highWatermark: '9', lastStableOffset: '0', messages: [] };
+  const broker: Partial<Broker> = {
+    fetch: async () => ({ responses: [{ topicName: 't', partitions: [found] }] }),
+  };
+  const link = { ...openPartitions([1]).link, node: async () => broker as Broker };
+  let atMs = 0;
+  const { next, troubles } = open({ link }, 1, 0, () => atMs);
+  const aMinuteLater = async (lastStableOffset: string) => {
+    atMs += 60_000;
+    found.lastStableOffset = lastStableOffset;
+    await next();
+    return [...troubles].map(([scope, error]) => `${scope}: ${error}`);
+  };
+  expect([await aMinuteLater('0'), await aMinuteLater('3')]).toEqual([[], []]);
+  expect(await aMinuteLater('3')).toEqual([
+    expect.stringMatching(/^partition 0 of t: .*transaction .* offset 3.*kafka-transactions/),
+  ]);
+  expect([await aMinuteLater('9'), await aMinuteLater('9')]).toEqual([[], []]);
+});
