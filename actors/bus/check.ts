@@ -2,7 +2,12 @@
 import { accessSync, constants } from 'node:fs';
 import { AUDIT_TOPIC, TOPICS } from '#proto/wire/topics.ts';
 import { didYouMean } from '#runtime/topology/nearest.ts';
-import { actorsOf, type CheckMessage, type TopologyCheck } from '#runtime/topology/view.ts';
+import {
+  actorsOf,
+  type CheckMessage,
+  type TopologyCheck,
+  type TopologyWarn,
+} from '#runtime/topology/view.ts';
 import { type BusConfig, config, type KafkaConfig } from './config.ts';
 
 type Finding = readonly [setting: string, message: string | undefined];
@@ -59,3 +64,14 @@ export const check: TopologyCheck = (topology) =>
       message === undefined ? [] : [{ path: `${actor.path}.config.${setting}`, message }],
     ),
   );
+
+/** Leaves room for the commit event of a full block, whose ids alone take 19 KB with the default genesis. */
+const ORDINARY_BYTES_MAX = 64 << 10;
+
+export const warn: TopologyWarn = (topology) =>
+  actorsOf(topology, 'bus').flatMap((actor) => {
+    const { recordBytesMax } = config.parse(actor.config);
+    if (recordBytesMax >= ORDINARY_BYTES_MAX) return [];
+    const message = `detections, policies and commit events can exceed ${recordBytesMax} bytes, and larger ones are dropped: allow at least ${ORDINARY_BYTES_MAX}`;
+    return [{ path: `${actor.path}.config.recordBytesMax`, message }];
+  });

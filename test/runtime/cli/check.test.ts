@@ -116,6 +116,7 @@ test('--source is that of the node that --node names, and of no other', async ()
 
 test.each([
   ['ensemble', '{ weights: { ml: 0, rules: 0, math: 0 } }', 'all weights are 0'],
+  ['bus', '{ recordBytesMax: 1024 }', 'larger ones are dropped'],
   ['features', '{ flowsMax: 1000000 }', 'to 2018 MiB, and the thread is ended at 1024'],
   ['features', '{ windows: { hostsMax: 65536 } }', 'raise node.threads.offHeapMb'],
 ])('check warns of %s with %s, and not of its defaults', async (actor, config, words) => {
