@@ -1,4 +1,6 @@
 /** Reads, filters and replays the dead letters of the bus (`ai.dlq.v1`). */
+import { crypto } from '#native/crypto.ts';
+import { hex } from '#proto/bytes.ts';
 import { DLQ_HEADERS, TOPICS } from '#proto/wire/topics.ts';
 import type { Bus, Publish, PublishOutcome } from '#runtime/bus/driver.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
@@ -27,6 +29,8 @@ export const REPLAYED_HEADER = 'replayed-from';
  * covers all dead letters with the same origin. It has their key, so it follows them in their partition and outlives them.
  */
 const DONE_HEADER = 'replayed-as';
+/** The SHA-256 of the replayed bytes. A marker of an older release lacks it, and covers every message from its position. */
+const DONE_HASH_HEADER = 'replayed-sha256';
 
 /** This consumer group never commits, so reading dead letters moves no offset. */
 const GROUP = 'dlq-reader';
@@ -93,9 +97,14 @@ async function* pagesOf(bus: Bus, topic: string): AsyncGenerator<readonly BusRec
   }
 }
 
-/** Identifies the rejected message. Each validator writes its own dead letter for the same message. */
-const originOf = ({ topic, partition, offset }: DeadLetter): string =>
-  `${topic}/${partition}/${offset}`;
+const hashOf = ({ value }: DeadLetter): string => hex(crypto.sha256(value));
+
+/**
+ * Identifies the rejected message. Each validator writes its own dead letter for the same message. The position alone is not enough,
+ * because a recreated topic uses the same offsets again.
+ */
+const originOf = (letter: DeadLetter, hash: string = hashOf(letter)): string =>
+  `${letter.topic}/${letter.partition}/${letter.offset}/${hash}`;
 
 const isDone = ({ headers }: DeadLetter): boolean => DONE_HEADER in headers;
 
@@ -118,12 +127,15 @@ export const readLetters = async (
   const topic = names(TOPICS.dlq);
   const done = new Set<string>();
   for await (const records of pagesOf(bus, topic)) {
-    for (const one of records.map(letterOf)) if (isDone(one)) done.add(originOf(one));
+    for (const one of records.map(letterOf).filter(isDone)) {
+      done.add(originOf(one, one.headers[DONE_HASH_HEADER] ?? ''));
+    }
   }
+  const isOpen = (one: DeadLetter): boolean =>
+    !isDone(one) && !done.has(originOf(one, '')) && !done.has(originOf(one));
   let letters: DeadLetter[] = [];
   for await (const records of pagesOf(bus, topic)) {
-    const open = records.map(letterOf).filter((one) => !done.has(originOf(one)));
-    letters.push(...open.filter((one) => isWanted(one, wanted)));
+    letters.push(...records.map(letterOf).filter((one) => isWanted(one, wanted) && isOpen(one)));
     if (letters.length > max) letters = newestOf(letters, max);
   }
   return letters;
@@ -189,6 +201,7 @@ const noteOf = ({ letter, outcome }: Replayed, names: (topic: string) => string)
         [DLQ_HEADERS.partition]: String(letter.partition),
         [DLQ_HEADERS.offset]: String(letter.offset),
         [DONE_HEADER]: `${outcome.partition}:${outcome.offset}`,
+        [DONE_HASH_HEADER]: hashOf(letter),
       },
     },
   ];

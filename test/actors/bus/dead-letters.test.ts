@@ -173,6 +173,23 @@ test('a message that four refused is replayed once, and none of its letters agai
   ]);
 });
 
+test('a message at the same offset of a recreated topic is not taken for the earlier one', async () => {
+  const refuse = async (...letters: ReturnType<typeof letter>[]): Promise<void> => {
+    const bus = await open();
+    await bus.publish(letters);
+    await bus.close();
+  };
+  await refuse(letter('timestamp', 31, 'of the old topic'), letter('timestamp', 31, 'of the new'));
+  expect((await dlq('replay', '--all')).out).toMatch(/2 replayed/);
+  await refuse(letter('timestamp', 31, 'of the newest'));
+  expect((await dlq('replay', '--all')).out).toMatch(/1 replayed/);
+  // The markers of older releases name only the position.
+  const marker = letter('', 32, '');
+  const headers = { ...marker.headers, 'replayed-as': '0:0' };
+  await refuse(letter('timestamp', 32, 'replayed long ago'), { ...marker, headers });
+  expect((await dlq('list')).out).toMatch(/no dead letters/);
+});
+
 test('a replay goes in parts that a bus can take, and again where it was away for a moment', async () => {
   const mib = 1 << 20;
   const letters = [...Array(40).keys()].map((offset) => ({
