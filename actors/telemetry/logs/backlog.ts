@@ -20,8 +20,15 @@ export type Backlog = {
   lines: number;
   /** The waiting lines by line number, oldest first. */
   readonly waiting: Map<number, Waiting>;
+  /** The numbers of the lines with which files began. */
+  starts: readonly number[];
   /** The lines that the previous run had read, with a bit set for each line that was still waiting. */
-  earlier: { readonly lines: number; readonly newestUs: number; readonly waited: Uint8Array };
+  earlier: {
+    readonly lines: number;
+    readonly newestUs: number;
+    readonly waited: Uint8Array;
+    readonly starts?: readonly number[] | undefined;
+  };
 };
 
 export const NOTHING_EARLIER: Backlog['earlier'] = {
@@ -36,7 +43,23 @@ export const backlogOf = (position: LogPosition | undefined): Backlog => {
     ahead === undefined
       ? NOTHING_EARLIER
       : { ...ahead, waited: inflateRawSync(Buffer.from(ahead.waited, 'base64')) };
-  return { lines: 0, waiting: new Map(), earlier };
+  return { lines: 0, waiting: new Map(), starts: [], earlier };
+};
+
+/** The starts of the files that the previous run had reached, and this one has not. */
+const startsAhead = ({ lines, earlier }: Backlog): readonly number[] =>
+  earlier.starts?.filter((line) => line >= lines) ?? [];
+
+/**
+ * Numbers the line at `offset` of its file. A file begins with the same number as in the previous run, even if the file before it
+ * has fewer lines now: a copy lacks those that were written between copying and truncating.
+ */
+export const numberLine = (backlog: Backlog, offset: number): number => {
+  if (offset === 0) {
+    backlog.lines = startsAhead(backlog)[0] ?? backlog.lines;
+    backlog.starts = [...backlog.starts, backlog.lines];
+  }
+  return backlog.lines++;
 };
 
 const hasWaited = ({ earlier }: Backlog, line: number): boolean =>
@@ -71,6 +94,7 @@ export const positionOf = (
     if (untilUs <= judgedUs || untilUs > nowUs + AHEAD_US) waiting.delete(line);
   }
   const [first = backlog.lines, oldest] = waiting.entries().next().value ?? [];
+  backlog.starts = backlog.starts.filter((line) => line >= first);
   const place = oldest === undefined ? end : oldest.placeAt(oldest.offset);
   const lines = Math.max(backlog.lines, earlier.lines) - first;
   if (place === undefined || lines === 0) return place;
@@ -83,5 +107,7 @@ export const positionOf = (
     if (hasWaited(backlog, line)) set(line);
   }
   const waited = deflateRawSync(bits).toString('base64');
-  return { ...place, ahead: { lines, newestUs: Math.max(newestUs, earlier.newestUs), waited } };
+  const ahead = { lines, newestUs: Math.max(newestUs, earlier.newestUs), waited };
+  const starts = [...backlog.starts, ...startsAhead(backlog)].map((line) => line - first);
+  return { ...place, ahead: starts.length > 0 ? { ...ahead, starts } : ahead };
 };

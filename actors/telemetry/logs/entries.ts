@@ -3,7 +3,7 @@ import { countReason, type Reasons } from '../account.ts';
 import type { LogConfig } from '../config.ts';
 import type { FlowRecord } from '../exporters/record.ts';
 import type { Reporter } from '../step.ts';
-import { isDone } from './backlog.ts';
+import { isDone, numberLine } from './backlog.ts';
 import type { Log } from './following.ts';
 import { isFlow, isTlsHandshake, type TlsHandshake } from './format.ts';
 import type { LogLine } from './lines.ts';
@@ -52,7 +52,7 @@ export type Entry = LoggedFlow | TlsHandshake;
 export const read = (entries: Entries, log: Log, { text, end }: LogLine): Entry | undefined => {
   const { counts, source } = entries;
   const { backlog, placeAt, end: offset } = log;
-  const line = backlog.lines++;
+  const line = numberLine(backlog, offset);
   log.end = end;
   if (text?.trim() === '') return undefined;
   const told = text === undefined ? { fault: 'it is longer than 1 MiB' } : log.format.line(text);

@@ -25,7 +25,12 @@ export type LogPlace = z.output<typeof place>;
 /** Where a run resumes, and which lines the previous run had read beyond that place (backlog.ts). */
 const position = place.extend({
   ahead: z
-    .strictObject({ lines: z.int().min(0), newestUs: z.number(), waited: z.base64() })
+    .strictObject({
+      lines: z.int().min(0),
+      newestUs: z.number(),
+      waited: z.base64(),
+      starts: z.array(z.int().min(0)).optional(),
+    })
     .optional(),
 });
 export type LogPosition = z.output<typeof position>;

@@ -162,6 +162,22 @@ test('where a file that was read has been removed, no lines of the next one are 
   after.stop();
 });
 
+test('lines that were read between the copy and the truncation do not make a restart skip others', async () => {
+  const log = path.join(logFolder(), 'conn.log');
+  // The first KiB identifies the file, and is in the copy too.
+  writeFileSync(log, `#${' '.repeat(1_024)}\n${jsonLines([refused(1, 1_000)])}`);
+  copyFileSync(log, `${log}.1`);
+  appendFileSync(log, jsonLines([refused(2, 900)]));
+  const before = runOf(log, { rows: 0 });
+  const judged = [...(await before.judge(1))];
+  writeFileSync(log, jsonLines([refused(3, 910), refused(4, 990), refused(5, 911)]));
+  judged.push(...(await before.judge(2)));
+  const after = runOf(log, before.stop());
+  judged.push(...(await after.judge(2)));
+  after.stop();
+  expect(judged).toEqual([2, 3, 5, 4, 1]);
+});
+
 test('a handshake from before the clock was set back does not keep the position in its file', async () => {
   const log = path.join(logFolder(), 'eve.json');
   const event = (at: number, fields: object) => ({
