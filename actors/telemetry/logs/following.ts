@@ -1,5 +1,6 @@
 /** The lines of one log over all its rotations, and how far they have been read. */
 import { existsSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { pause } from '#native/pause.ts';
 import { isShortage } from '#native/shortage.ts';
 import type { LogConfig } from '../config.ts';
@@ -13,6 +14,7 @@ import { growing } from './growing.ts';
 import { type LogLine, logLines } from './lines.ts';
 import { resolverFormat } from './resolvers/format.ts';
 import {
+  fileAt,
   headOf,
   type LogPlace,
   type LogPosition,
@@ -107,6 +109,17 @@ async function* written(
   yield { kind: 'fileEnd' };
 }
 
+/**
+ * Waits until an empty log has changed. It has no first bytes that would show a truncation, so the next piece must be looked for
+ * again: by then the log may have been filled and copied.
+ */
+async function* whileEmpty({ file }: Piece, how: Following): AsyncGenerator<News, void, void> {
+  while (!how.signal.aborted && isDeepStrictEqual(fileAt(file.path), file)) {
+    yield { kind: 'quiet' };
+    await pause(how.everyMs, how.signal);
+  }
+}
+
 /** Starts reading a piece at its offset. The file's header is parsed too, because it may describe the later lines. */
 const enter = (
   log: Log,
@@ -141,10 +154,14 @@ async function* pieces(log: Log, how: Following): AsyncGenerator<News, void, voi
     if (isLost) log.backlog.earlier = NOTHING_EARLIER;
     if (isLost && !isToldLost)
       report.log('warn', piece?.offset ? SHORTER : GONE, { log: log.path });
-    isToldLost = isLost && piece === undefined;
+    isToldLost = isLost && !piece?.file.bytes;
     if (piece === undefined) {
       yield { kind: 'missing' };
       await pause(everyMs, signal);
+      continue;
+    }
+    if (piece.file.bytes === 0 && place !== undefined && source.follow) {
+      yield* whileEmpty(piece, how);
       continue;
     }
     const head = await headOf(piece.file);

@@ -34,8 +34,13 @@ const written = (files: Files, folder = logFolder()): string =>
 /** A reader that goes round in circles is stopped after so many files. */
 const FILES_MAX = 8;
 
-/** A run that reads on behind `from` until it would have to wait. */
-const readOn = async (file: string, from: LogPlace | undefined, warnings: string[] = []) => {
+/** A run that reads on behind `from` until it would have to wait. Before that, each wait is filled by one of `meanwhile`. */
+const readOn = async (
+  file: string,
+  from: LogPlace | undefined,
+  warnings: string[] = [],
+  meanwhile: (() => void)[] = [],
+) => {
   const source = config.parse({ source: { kind: 'eve', path: file } }).source as LogConfig;
   const say = (level: string, text: string) => void (level === 'warn' && warnings.push(text));
   const { signal } = new AbortController();
@@ -47,7 +52,9 @@ const readOn = async (file: string, from: LogPlace | undefined, warnings: string
   let last = '';
   for await (const news of follow(log, how)) {
     last = news.kind;
-    if (news.kind === 'stalled') continue;
+    const change = news.kind === 'quiet' ? meanwhile.shift() : undefined;
+    change?.();
+    if (news.kind === 'stalled' || change !== undefined) continue;
     if (news.kind !== 'lines' && (news.kind !== 'fileEnd' || ++files > FILES_MAX)) break;
     for (const { text, end } of news.kind === 'lines' ? news.lines : []) {
       lines.push(text);
@@ -82,6 +89,16 @@ test('a log that was empty when a run stopped is read, though it has been rotate
   const folder = path.dirname(log);
   written({ 'eve.json.2': 'a\n', 'eve.json.1': 'b\n', 'eve.json': 'c\n' }, folder);
   expect(await readOn(log, place)).toMatchObject({ lines: ['b', 'c'] });
+});
+
+test('a log that is filled, copied and truncated between two looks at it is read', async () => {
+  const log = written({ 'eve.json.1.gz': gzipSync('a\n'), 'eve.json': '' });
+  const rotate = (): void => {
+    rmSync(`${log}.1.gz`);
+    const files = { 'eve.json.2.gz': gzipSync('a\n'), 'eve.json.1': 'b\n', 'eve.json': 'c\n' };
+    written(files, path.dirname(log));
+  };
+  expect((await readOn(log, BEHIND_A, [], [rotate])).lines).toEqual(['b', 'c']);
 });
 
 test('after an outage that has outlasted the file in which reading stopped, the newer files are read, and no older one', async () => {
