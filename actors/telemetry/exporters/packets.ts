@@ -344,7 +344,7 @@ const readSamples = (
 ): Fault => {
   const datagram = datagramOf(view);
   if (datagram === undefined) return 'a packet of sFlow is cut off';
-  const domain = domainOf(domains, sender, 'sFlow', datagram.agent);
+  const domain = domainOf(domains, sender, `sFlow agent ${datagram.agent}`, datagram.subAgent);
   lostIn(domain, datagram.sequence, 1, 'packets', told, nowUs);
   const isWhole = samples(view, datagram.at, nowUs, (record) => {
     if (record === undefined) told.count('exporter_samples_skipped', 1);

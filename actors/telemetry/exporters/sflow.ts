@@ -3,6 +3,7 @@
  * a flow record, and those of one flow are merged while they wait.
  */
 import { PACKET, recordsOf } from '#proto/flow-batch.ts';
+import { formatIp } from '#proto/ip.ts';
 import { newTunnels, readDatagram } from '../capture/datagram.ts';
 import { newFrame } from '../capture/framing.ts';
 import { datagramOffset } from '../capture/link.ts';
@@ -10,7 +11,9 @@ import { trustIn } from '../capture/tunnel.ts';
 import { ADDRESSES_BYTES, type FlowRecord, recordOf } from './record.ts';
 
 export type Datagram = {
-  readonly agent: number;
+  /** The address of the switch, which behind a relay is not the sender's. */
+  readonly agent: string;
+  readonly subAgent: number;
   readonly sequence: number;
   /** Where its samples begin. */
   readonly at: number;
@@ -18,16 +21,27 @@ export type Datagram = {
 
 const ADDRESS_BYTES: { readonly [type: number]: number } = { 0: 0, 1: 4, 2: 16 };
 
+const agentOf = (view: DataView, bytes: number): string => {
+  if (bytes === 0) return 'unknown';
+  const address = new Uint8Array(16).fill(0xff, 10, 12);
+  for (let i = 0; i < bytes; i++) address[16 - bytes + i] = view.getUint8(8 + i);
+  return formatIp(address);
+};
+
 /** The head of a datagram of version 5; undefined where it is cut off or its agent's address is of no defined type. */
 export const datagramOf = (view: DataView): Datagram | undefined => {
   if (view.byteLength < 8) return undefined;
   const addressBytes = ADDRESS_BYTES[view.getUint32(4, false)];
   if (addressBytes === undefined) return undefined;
   const at = 8 + addressBytes;
-  // Agent, sequence, uptime, number of samples.
+  // Sub-agent, sequence, uptime, number of samples.
   if (view.byteLength < at + 16) return undefined;
-  const agent = view.getUint32(at, false);
-  return { agent, sequence: view.getUint32(at + 4, false), at: at + 16 };
+  return {
+    agent: agentOf(view, addressBytes),
+    subAgent: view.getUint32(at, false),
+    sequence: view.getUint32(at + 4, false),
+    at: at + 16,
+  };
 };
 
 /** For each sample format, the offsets of the sampling rate and of the records. */

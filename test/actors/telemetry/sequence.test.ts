@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { follow, newSequence } from '#actors/telemetry/exporters/sequence.ts';
-import { packet5 } from '#test/kit/traffic/exporter-packets.ts';
+import { block, joined, number, packet5, packetSflow } from '#test/kit/traffic/exporter-packets.ts';
 import { reader, SECONDS } from '#test/kit/traffic/exporter-reader.ts';
 
 const SEED = 20_261_226;
@@ -87,4 +87,20 @@ test('numbers that begin again after a pause are a reset, however few there were
     [60, 30, 61],
   ]);
   expect([lost, said]).toEqual([undefined, ['an exporter has reset its sequence numbers']]);
+});
+
+/** A datagram of the switch 192.0.2.`agent`, with the sample of one UDP packet. */
+const sampled = (sequence: number, agent = 1, port = 50_001): Uint8Array => {
+  const words = (...all: readonly number[]) => joined(...all.map((one) => number(one, 4)));
+  const packet = block(3, words(60, 17, 0x0a000001, 0x0a000002, port, 53, 0, 0));
+  return packetSflow(sequence, block(1, words(1, 3, 1, 0, 0, 3, 4, 1), packet)).with(11, agent);
+};
+
+test('the datagrams of two switches behind one relay are numbered separately', () => {
+  const { read, flows, counters, said } = reader();
+  for (const second of [0, 1, 2]) {
+    read(sampled(1 + second, 1), undefined, SECONDS + second);
+    read(sampled(500 + second, 2), undefined, SECONDS + second);
+  }
+  expect([flows.length, counters.exporter_packets_lost, said]).toEqual([6, undefined, []]);
 });
