@@ -2,6 +2,7 @@
  * Decodes NetFlow v5, v9 (RFC 3954), IPFIX (RFC 7011) and sFlow v5 into flow records. It is pure: the sender and the arrival time
  * are arguments. No packet makes it throw, and unreadable ones are counted.
  */
+import { type Copies, copies } from './copies.ts';
 import {
   type Clock,
   type Domain,
@@ -40,6 +41,8 @@ export type Told = {
 export type Counter =
   | 'exporter_packets'
   | 'exporter_packets_malformed'
+  /** Copies of sFlow datagrams. */
+  | 'exporter_packets_repeated'
   /** Missing by sequence numbers: packets of v9 and sFlow, records of v5 and IPFIX. */
   | 'exporter_packets_lost'
   | 'exporter_records_lost'
@@ -294,6 +297,7 @@ type Reading = {
   readonly domains: Domains;
   readonly cells: Cells;
   readonly samples: SampleReader;
+  readonly firstOf: Copies;
   readonly told: Told;
 };
 type Fault = string | undefined;
@@ -337,7 +341,7 @@ const readFlows = (
 };
 
 const readSamples = (
-  { domains, samples, told }: Reading,
+  { domains, samples, firstOf, told }: Reading,
   view: DataView,
   sender: Sender,
   nowUs: number,
@@ -345,7 +349,13 @@ const readSamples = (
   const datagram = datagramOf(view);
   if (datagram === undefined) return 'a packet of sFlow is cut off';
   const domain = domainOf(domains, sender, `sFlow agent ${datagram.agent}`, datagram.subAgent);
-  lostIn(domain, datagram.sequence, 1, 'packets', told, nowUs);
+  const first = firstOf(view, datagram.sequence, domain.name, nowUs);
+  // A copy from another sender has a place in that sender's sequence.
+  if (first !== domain.name) lostIn(domain, datagram.sequence, 1, 'packets', told, nowUs);
+  if (first !== undefined) {
+    told.count('exporter_packets_repeated', 1);
+    return undefined;
+  }
   const isWhole = samples(view, datagram.at, nowUs, (record) => {
     if (record === undefined) told.count('exporter_samples_skipped', 1);
     else tell(record, domain, told);
@@ -372,7 +382,7 @@ export const decoder = (told: Told): Decoder => {
     told.count('exporter_sets_unread', sets);
     told.say(NO_TEMPLATE, name);
   });
-  const reading = { domains, cells: newCells(), samples: sampleReader(), told };
+  const reading = { domains, cells: newCells(), samples: sampleReader(), firstOf: copies(), told };
   return (packet, sender, nowUs) => {
     told.count('exporter_packets', 1);
     const fault = readPacket(reading, packet, sender, nowUs);

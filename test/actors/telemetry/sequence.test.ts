@@ -104,3 +104,26 @@ test('the datagrams of two switches behind one relay are numbered separately', (
   }
   expect([flows.length, counters.exporter_packets_lost, said]).toEqual([6, undefined, []]);
 });
+
+test.each([
+  ['the same sender', undefined],
+  ['another relay', { address: '192.0.2.99', port: 6_343 }],
+])('an sFlow datagram that comes again from %s counts once', (_, sender) => {
+  const { read, flows, counters, said } = reader();
+  for (const sequence of [1, 2, 3]) read(sampled(sequence));
+  for (const sequence of [1, 2, 3]) read(sampled(sequence), sender);
+  read(sampled(4), sender, SECONDS + 1);
+  read(sampled(4), undefined, SECONDS + 1);
+  read(sampled(5), undefined, SECONDS + 2);
+  read(sampled(6), undefined, SECONDS + 4);
+  expect([flows.length, said]).toEqual([6, []]);
+  expect(counters).toEqual({ exporter_packets: 10, exporter_packets_repeated: 4 });
+});
+
+test('an sFlow datagram with the same number is no copy if it has other samples, or comes much later', () => {
+  const { read, flows } = reader();
+  read(sampled(1));
+  read(sampled(1, 1, 50_002));
+  read(sampled(1, 1, 50_002), undefined, SECONDS + 60);
+  expect(flows).toHaveLength(3);
+});
