@@ -10,6 +10,9 @@ const AT = 'telemetry.source';
 /** Nothing is written, so the topic's record size limit does not matter. */
 const LIMITS = { recordBytesMax: 0, deliveryMs: 4_000, requestMs: 10_000 } as const;
 
+/** Nothing announces a new partition, and its flows become late while the other partitions are read. */
+const PLACE_AGE_MS = 5_000;
+
 export const openTopic = (
   { brokers, topic, tls, sasl }: TopicConfig,
   report: Reporter,
@@ -18,6 +21,7 @@ export const openTopic = (
 ): Promise<Bus> =>
   openKafka({
     ...LIMITS,
+    placeAgeMs: PLACE_AGE_MS,
     ...{ brokers, topics: [topic], clientId: 'cybermesh', groupPrefix: '', create: undefined },
     ...{ tls: tlsOf(AT, tls), sasl: saslOf(AT, sasl, process.env), now },
     say: (level, text, fields) => report.log(level, text, fields as never),

@@ -111,7 +111,11 @@ const hasMoved = (error: unknown): boolean => {
 };
 
 /** Keeps the leaders of each topic. Topics are asked about one by one, so that a missing one does not fail the others. */
-const placesOf = (pool: BrokerPool, turn: ReturnType<typeof inTurn>, now: () => number) => {
+const placesOf = (
+  pool: BrokerPool,
+  turn: ReturnType<typeof inTurn>,
+  { now, placeAgeMs = PLACE_AGE_MS }: KafkaSettings,
+) => {
   const places = new Map<string, { leaders: readonly number[]; untilMs: number }>();
   const asking = new Map<string, Promise<readonly number[]>>();
   const ask = async (topic: string): Promise<readonly number[]> => {
@@ -119,7 +123,7 @@ const placesOf = (pool: BrokerPool, turn: ReturnType<typeof inTurn>, now: () => 
       return await turn(async () => {
         await pool.refreshMetadata([topic]);
         const leaders = leadersOf(pool, topic);
-        const ageMs = leaders.includes(NO_LEADER) ? LEADERLESS_AGE_MS : PLACE_AGE_MS;
+        const ageMs = leaders.includes(NO_LEADER) ? LEADERLESS_AGE_MS : placeAgeMs;
         places.set(topic, { leaders, untilMs: now() + ageMs });
         return leaders;
       });
@@ -147,7 +151,7 @@ export const openLink = (settings: KafkaSettings): Link => {
   const sockets = openSockets(settings);
   const pool = poolOf(settings, sockets);
   const turn = inTurn();
-  const { known, place, doubt } = placesOf(pool, turn, settings.now);
+  const { known, place, doubt } = placesOf(pool, turn, settings);
   const coordinators = new Map<string, number>();
   const any = (): Promise<Broker> => turn(() => pool.findConnectedBroker());
   const node = async (nodeId: number, channel: 0 | 1): Promise<Broker> => {

@@ -42,6 +42,8 @@ export type KafkaSettings = {
   readonly requestMs: number;
   /** How long closing waits for records that no broker has acknowledged yet. The default is 2,000. */
   readonly closeMs?: number;
+  /** How long the partitions of a topic and their leaders are cached. The default is a minute. */
+  readonly placeAgeMs?: number;
   readonly now: () => number;
   readonly say: Say;
   /** Called when a topic has new records from any producer, so that waiting consumers can fetch again. */

@@ -8,6 +8,8 @@ import { Kafka as Client } from 'kafkajs';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { config, type KafkaConfig } from '#actors/bus/config.ts';
 import { kafkaSettings } from '#actors/bus/drivers.ts';
+import { type TopicConfig, config as telemetry } from '#actors/telemetry/config.ts';
+import { openTopic } from '#actors/telemetry/topic/connection.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { CREATE, type KafkaBus, openBus } from '#test/kit/kafka/bus.ts';
 import { jars, java } from '#test/kit/kafka/process.ts';
@@ -85,6 +87,38 @@ onBroker('changes', () => {
     await insist(bus, message('again', 'k', 'after'));
     expect(await readAll(bus, 'again', 1)).toEqual(['after']);
     await bus.close();
+  });
+
+  test('a partition that is added to a topic of flows is read long before its flows are late', async () => {
+    const [topic, brokers] = ['wider', [plainAddress()]];
+    const admin = new Client({ brokers, logLevel: 0 }).admin();
+    await admin.connect();
+    onTestFinished(() => admin.disconnect());
+    await (await openBus(broker, [topic], { create: { ...CREATE, partitions: 1 } })).close();
+    const source = telemetry.parse({ source: { kind: 'kafka', brokers, topic } })
+      .source as TopicConfig;
+    let nowMs = Date.now();
+    const report = { emit: () => undefined, log: () => undefined };
+    const bus = await openTopic(
+      source,
+      report,
+      () => nowMs,
+      () => undefined,
+    );
+    onTestFinished(() => bus.close());
+    const positions = () =>
+      until(async () => {
+        const page = await bus.fetch(topic, 'reader', [0], 1);
+        return page.outcome === 'ok' ? page.positions : undefined;
+      });
+    expect(await positions()).toHaveLength(1);
+    await admin.createPartitions({ topicPartitions: [{ topic, count: 2 }] });
+    await until(async () => {
+      const { topics } = await admin.fetchTopicMetadata({ topics: [topic] });
+      return topics[0]?.partitions.length === 2;
+    });
+    nowMs += 5_000;
+    expect(await positions()).toHaveLength(2);
   });
 
   /** The group has committed offset 3 in a topic, which is then recreated with one partition and `texts`. */
