@@ -73,8 +73,9 @@ test(`damaged messages of another node end its connection with their cause, and 
   };
   const a = await begin('a', network.open('a'));
   await begin('b', openDamaged);
-  // A damaged greeting may also name an actor wrongly.
-  const isNamed = /^b: .*(has violated the protocol|runs no |runs an incompatible release)/;
+  // A damaged greeting may also name an actor wrongly, which then seems to be missing there, or new.
+  const isNamed =
+    /^b: .*(has violated the protocol|runs no |runs an incompatible release|wait until the tree here has it)/s;
   const crashes = (): readonly string[] => said.filter((text) => !isNamed.test(text));
   const cause = /its connection is closed: (it ends too early|.* of a message)/;
   const isEnough = (): boolean => said.length > 10 && cause.test(said.join('\n'));
