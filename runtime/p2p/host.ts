@@ -9,6 +9,7 @@ import { createLibp2p } from 'libp2p';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { holds, newLru, touch } from '#proto/lru.ts';
+import { withFamilies } from './names.ts';
 import { type OnTls, withTls } from './one-port.ts';
 import { endingNegotiation, withShortNegotiation } from './short-negotiation.ts';
 import { withShortStreamNegotiation } from './short-stream-negotiation.ts';
@@ -90,7 +91,8 @@ export const createNode = async (
     privateKey: identityOf(settings.seed),
     addresses: { listen: [settings.listen] },
     transports: [
-      (components) => withTls(withShortNegotiation(sockets(components)), crowded, settings.onTls),
+      (components) =>
+        withTls(withShortNegotiation(withFamilies(sockets(components))), crowded, settings.onTls),
     ],
     connectionEncrypters: [(components) => endingNegotiation(inWholeRecords(noise()(components)))],
     streamMuxers: [() => withShortStreamNegotiation(withFewWindowUpdates(muxer()))],

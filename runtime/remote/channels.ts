@@ -10,6 +10,7 @@ import { randomBytes } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, createServer, type Server } from 'node:tls';
 import { keyPairFromSeed } from '#native/crypto.ts';
+import { lookupFor } from '../p2p/names.ts';
 import { type Network, type NetworkSettings, openNetwork, type Peer } from '../p2p/network.ts';
 import { type Callers, DOOR_BYTES, type Door, type Key, knock, openDoor } from './door.ts';
 import { framed, framedIn, framesFrom, giveBack, KEPT_BYTES, SMALL_BYTES } from './frames.ts';
@@ -123,12 +124,25 @@ class Channel {
     this.take(socket);
   }
 
-  private dial({ name: identity, psk }: Key): void {
-    const [, kind, host, , port] = this.peer.address.split('/');
-    // Without a family Node tries several addresses, and the process crashes when TLS has wrapped the socket before the second.
-    const family = kind!.endsWith('6') ? 6 : 4;
+  /** Tries the addresses of a name in the same order as libp2p, which has just reached the peer at one of them. */
+  private dial(key: Key): void {
+    const { id, address } = this.peer;
+    const [, , host, , port] = address.split('/');
+    const plain = connect({ host: host!, port: Number(port), lookup: lookupFor(address) });
+    plain.setTimeout(HANDSHAKE_MS, () => plain.destroy());
+    plain.on('error', (fault) => this.settings.onFailed?.(id, fault)); // A close event follows.
+    const forget = this.replace(plain);
+    // The process crashes when TLS has wrapped a socket before Node tries its second address.
+    plain.once('connect', () => {
+      plain.setTimeout(0);
+      forget();
+      this.secure(plain, key);
+    });
+  }
+
+  private secure(plain: Socket, { name: identity, psk }: Key): void {
     const socket = connectTls({
-      ...{ ...TLS, socket: connect({ host: host!, port: Number(port), family }) },
+      ...{ ...TLS, socket: plain },
       pskCallback: () => ({ psk, identity }),
       // The peer authenticates with the pre-shared key, so a server that presents a certificate is an impostor.
       checkServerIdentity: (_, { raw }) => raw && new Error('a certificate in place of the key'),
@@ -142,15 +156,17 @@ class Channel {
     this.replace(socket);
   }
 
-  /** Requests a new connection when this socket closes. */
-  private replace(socket: Socket): void {
+  /** Requests a new connection when this socket closes, unless the returned function has been called. */
+  private replace(socket: Socket): () => void {
     // Do not reconnect if a newer socket has replaced this one, or the replacements would never end.
-    socket.once('close', () => {
+    const again = (): void => {
       if (this.socket !== undefined && this.socket !== socket) return;
       setTimeout(() => {
         if (this.isMet && this.socket === undefined) this.want();
       }, AGAIN_MS);
-    });
+    };
+    socket.once('close', again);
+    return () => void socket.off('close', again);
   }
 
   take(socket: Socket): void {

@@ -3,8 +3,9 @@
  * test breaks.
  */
 import { randomBytes } from 'node:crypto';
+import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, Socket } from 'node:net';
+import { type AddressInfo, connect, createServer, isIP, Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { connect as connectTls, TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -59,12 +60,12 @@ const relay = createServer((near) => {
   });
 });
 
-const open = async (name: string, seed: Uint8Array, port: number, other: Uint8Array, at: number) =>
+const open = async (name: string, seed: Uint8Array, port: number, other: Uint8Array, at: string) =>
   opened.push(
     await openChannels({
       ...{ seed, listen: addressOf(port), protocol: '', headStartMs: 0 },
       openDoor: async () => undefined,
-      peers: [{ id: 'other', address: addressOf(at), publicKey: keyOf(other) }],
+      peers: [{ id: 'other', address: at, publicKey: keyOf(other) }],
       ...{ frameBytesMax: 4 << 20, queueFramesMax: 0, queueBytesMax: 0, silenceMs: SILENCE_MS },
       onFrame: (_, frame) => {
         if (frame[0] === 1) frames.push(frame.slice());
@@ -85,8 +86,14 @@ beforeAll(async () => {
   relay.listen(0, '127.0.0.1');
   await once(relay, 'listening');
   awayPort = await freePort();
-  await open('away', away, awayPort, home, await freePort()); // nobody is there: it cannot dial
-  await open('home', home, await freePort(), away, (relay.address() as AddressInfo).port);
+  await open('away', away, awayPort, home, addressOf(await freePort())); // nobody is there: it cannot dial
+  await open(
+    'home',
+    home,
+    await freePort(),
+    away,
+    addressOf((relay.address() as AddressInfo).port),
+  );
   await areUp(1);
 });
 afterAll(async () => {
@@ -224,4 +231,34 @@ test(`frames are read from parts of any size, and none above its limit (seed ${s
   }
   expect(read).toEqual(sent);
   expect(() => take(Buffer.from([0, 0, 0x13, 0x89]))).toThrow('a frame of 5001 bytes, limit 5000');
+});
+
+/** Gives every name these addresses, as the resolver of the system would. */
+const resolveTo = (addresses: readonly string[]): void => {
+  const lookup = (host: string, wish: LookupOptions, done: (...all: unknown[]) => void): void => {
+    const rank = ({ family }: LookupAddress): number => Number(wish.order !== `ipv${family}first`);
+    const found = (isIP(host) ? [host] : addresses)
+      .map((address) => ({ address, family: isIP(address) }))
+      .filter(({ family }) => !wish.family || family === wish.family);
+    const [first] = found.sort((a, b) => rank(a) - rank(b));
+    if (first === undefined) process.nextTick(done, new Error('ENOTFOUND'));
+    else process.nextTick(done, null, wish.all ? found : first.address, first.family);
+  };
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
+  onTestFinished(() => spy.mockRestore());
+};
+
+test.each([
+  ['another program has its port in the other family', 'dns4', ['::ffff:127.0.0.2', '127.0.0.1']],
+  ['it does not listen on its first address', 'dns4', ['127.0.0.3', '127.0.0.1']],
+  ['it has an address only in the other family', 'dns6', ['127.0.0.1']],
+])('a node is reached by its name although %s', async (name, family, addresses) => {
+  const [port, nobody] = [await freePort(), addressOf(await freePort())];
+  const other = createServer((socket) => socket.destroy()).listen(port, '127.0.0.2');
+  onTestFinished(() => void other.close());
+  await once(other, 'listening');
+  resolveTo(addresses);
+  await open('named', away, port, home, nobody);
+  await open(name, home, await freePort(), away, `/${family}/away.test/tcp/${port}`);
+  await until(() => counted(`${name} up`) > 0);
 });
