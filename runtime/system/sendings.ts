@@ -45,9 +45,11 @@ export const addresseesOf = (actor: Actor, config: unknown): ReadonlySet<Declara
 
 /** A text that differs between two versions of an actor if they lay out any message that it receives or sends differently. */
 export const layoutsOf = (actor: Actor, config: unknown): string => {
-  const declarations: object[] = [actor.self, ...sendsOf(actor, config)].map(
-    (to) => to.declaration,
-  );
+  const nameOf = (to: Address | ServiceKey): string =>
+    isService(to) ? `service ${to.service}` : `${to.name} at ${to.branch}`;
+  // The order of `sends` has no effect on any layout.
+  const sends = sendsOf(actor, config).toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+  const declarations: object[] = [actor.self, ...sends].map((to) => to.declaration);
   // An address in a message may lead back to that message's own protocol, so its protocol is listed apart, and only once.
   const flat = (_: string, field: Partial<Field<unknown>> | undefined): unknown => {
     if (field?.code !== 'address') return field;

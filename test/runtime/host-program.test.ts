@@ -123,6 +123,22 @@ test('an actor whose messages have changed on disk is not restarted, because oth
   expect(crashesIn(seen).at(-1)).toMatch(/^a: .*changing\.mjs.* changed .*restart the program/);
 });
 
+test('an actor whose `sends` have only changed their order is restarted, unlike one in which two have swapped their messages', async () => {
+  const [pay, tax] = [{ pay: { cents: u32 } }, { tax: { rate: u32 } }];
+  const sending = (...sends: object[]) => moduleOf('reordered', `sends: ${JSON.stringify(sends)}`);
+  const children = [{ name: 'a', module: sending(address('b', pay), address('c', tax)) }];
+  const seen: RuntimeEvent[] = [];
+  const system = await start({ children, intensity: { restarts: 2 } }, seen);
+  const outcomeOf = async (...sends: object[]): Promise<string> => {
+    sending(...sends);
+    seen.length = 0;
+    await system.kill('a');
+    return until(() => crashesIn(seen)[1] ?? seen.find(({ kind }) => kind === 'restarted')?.kind);
+  };
+  expect(await outcomeOf(address('c', tax), address('b', pay))).toBe('restarted');
+  expect(await outcomeOf(address('c', pay), address('b', tax))).toContain('have changed on disk');
+});
+
 test('`stop` as the handler of a signal, which is called with its name, stops the system', async () => {
   const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
   const handler: NodeJS.SignalsListener = system.stop;
