@@ -49,6 +49,10 @@ export const replayOf = (file: string, launcher = LAUNCHER, folder = process.cwd
   return `node ${quoted(relative(folder, launcher) || '.')} replay ${quoted(file)}`;
 };
 
+/** JSON has no bigint, which is the value of every `i64` field. */
+const fieldsText = (fields: LogFields): string =>
+  JSON.stringify(redact(fields), (_, value) => (typeof value === 'bigint' ? `${value}` : value));
+
 /** `tell` is called when a report has been written, or could not be. */
 export const openWitness = (
   node: { readonly name: string; readonly dataDir: string },
@@ -83,7 +87,7 @@ export const openWitness = (
   return {
     log: ({ path, atMs, level, text, fields }) => {
       const known = lines.get(path) ?? [];
-      const more = Object.keys(fields).length === 0 ? '' : ` ${JSON.stringify(redact(fields))}`;
+      const more = Object.keys(fields).length === 0 ? '' : ` ${fieldsText(fields)}`;
       known.push({ atMs, level, text: String(redact(text)) + more });
       if (known.length > LINES_MAX) known.shift();
       lines.set(path, known);

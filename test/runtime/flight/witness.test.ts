@@ -29,6 +29,20 @@ const witness = (dataDir: string) => {
   return { told, ...openWitness(node, 7, (_path, one) => told.push(one)) };
 };
 
+test('a log line may have a bigint among its fields, as the value of an i64 is', async () => {
+  mkdirSync(made.path, { recursive: true });
+  const one = witness(made.path);
+  const fields = { cents: 2n ** 60n, parts: [1n] };
+  one.log({ path: crash.path, level: 'info', text: 'paid', fields, atMs: 1 });
+  one.crashed(crash, undefined, 1000);
+  await one.settled();
+  const [file] = readdirSync(crashFolder(made.path));
+  const text = readFileSync(path.join(crashFolder(made.path), file!), 'utf8');
+  expect((JSON.parse(text) as CrashReport).log).toMatchObject([
+    { text: 'paid {"cents":"1152921504606846976","parts":["1"]}' },
+  ]);
+});
+
 test('a report holds what its actor had said before, and nothing of others or of later', async () => {
   mkdirSync(made.path, { recursive: true });
   const one = witness(made.path);
