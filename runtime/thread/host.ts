@@ -71,6 +71,27 @@ const everySecond = (): ((atMs: number) => number) => {
   };
 };
 
+/** A value that cannot be passed to another thread, such as a URL or an object with a method, is replaced by its text. */
+const portable = (value: unknown): unknown => {
+  try {
+    return structuredClone(value);
+  } catch {
+    return thrownText(value);
+  }
+};
+
+const postLine = (
+  post: (event: ThreadEvent) => void,
+  line: ThreadEvent & { kind: 'log' },
+): void => {
+  try {
+    post(line);
+  } catch {
+    const fields = Object.entries(line.fields).map(([name, value]) => [name, portable(value)]);
+    post({ ...line, fields: Object.fromEntries(fields) });
+  }
+};
+
 /** Each level has its own limit, so that a flood of debug lines, which may not even be shown, cannot hide an error. */
 const logTo = (post: (event: ThreadEvent) => void): Host['log'] => {
   const lines = {
@@ -80,11 +101,12 @@ const logTo = (post: (event: ThreadEvent) => void): Host['log'] => {
   return ({ path, metrics }, level, text, fields = {}) => {
     const atMs = unixMs();
     const count = lines[level](atMs);
-    if (count <= LINES_A_SECOND) return post({ kind: 'log', path, level, text, fields, atMs });
+    const line = { kind: 'log', path, level, text, fields, atMs } as const;
+    if (count <= LINES_A_SECOND) return postLine(post, line);
     metrics.count('log_lines_left_out', 1);
     if (count > LINES_A_SECOND + 1) return;
     const notice = `more than ${LINES_A_SECOND} lines in a second: the rest is left out`;
-    post({ kind: 'log', path, level, text: notice, fields: {}, atMs });
+    post({ ...line, text: notice, fields: {} });
   };
 };
 
