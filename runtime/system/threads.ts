@@ -54,6 +54,8 @@ export type Thread = {
   readonly index: number;
   readonly control: Remote<ThreadControl>;
   readonly alive: () => boolean;
+  /** The `error` of its exit, once it has ended. */
+  readonly cause: () => string;
   /** Resolves to false if the thread is stuck in a native call. It keeps running, and only ending the process helps. */
   terminate(why: End, text?: string, stack?: string): Promise<boolean>;
   native(): boolean;
@@ -201,6 +203,7 @@ export const spawnThread = (
     index: setup.thread,
     control: remote,
     alive: () => alive,
+    cause: () => failure.error,
     native: isNative,
     clings: () => alive && (isEnding || isNative()),
     nativeReturns: () => nativeReturns(setup.custody, setup.thread),
@@ -244,9 +247,12 @@ export const spawnThread = (
   return thread;
 };
 
+const endedText = (cause: string): string =>
+  cause.startsWith('the thread ended') ? cause : `the thread ended${cause && `: ${cause}`}`;
+
 /** Rejects when the thread ends before `work` settles, or does not settle in time. Time without a processor does not count. */
 export const whileAlive = async <T>(
-  thread: Pick<Thread, 'alive' | 'waitedMs'>,
+  thread: Pick<Thread, 'alive' | 'cause' | 'waitedMs'>,
   work: Promise<T>,
   what: string,
   deadlineMs = LOAD_DEADLINE_MS,
@@ -259,7 +265,7 @@ export const whileAlive = async <T>(
   let timer: NodeJS.Timeout | undefined;
   const given = new Promise<never>((_, reject) => {
     timer = setInterval(() => {
-      if (!thread.alive()) reject(new Error(`${what}: the thread ended`));
+      if (!thread.alive()) reject(new Error(`${what}: ${endedText(thread.cause())}`));
       else if (isLate()) reject(new Error(`${what}: no answer within ${deadlineMs} ms`));
     }, LOOK_MS);
   });

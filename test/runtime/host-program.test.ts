@@ -51,6 +51,8 @@ test('a start that throws something other than an Error fails with that as its r
     '{ status: 503 }',
   );
   expect(await reasonOf('nothing', 'io: () => Promise.reject()')).toBe('undefined');
+  const later = "await new Promise(() => setTimeout(() => { throw 'no database'; }));";
+  expect(await reasonOf('timer', '', later)).toMatch(/the thread ended: .*no database/);
 });
 
 test('log fields that cannot leave their thread arrive as text, and do not crash the actor', async () => {

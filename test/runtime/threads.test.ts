@@ -12,7 +12,7 @@ afterEach(() => {
 const never = new Promise(() => {});
 
 test('a thread that has processors and does not answer in time is named', async () => {
-  const thread = { alive: () => true, waitedMs: () => 7 };
+  const thread = { alive: () => true, cause: () => '', waitedMs: () => 7 };
   const waiting = whileAlive(thread, never, 'loading a', 1000);
   const told = expect(waiting).rejects.toThrow('loading a: no answer within 1000 ms');
   vi.advanceTimersByTime(1100);
@@ -22,7 +22,7 @@ test('a thread that has processors and does not answer in time is named', async 
 test('a thread that gets no processor is waited for, until it has had its time', async () => {
   let share = 0.9;
   let waitedMs = 500;
-  const thread = { alive: () => true, waitedMs: () => waitedMs };
+  const thread = { alive: () => true, cause: () => '', waitedMs: () => waitedMs };
   const pass = (ms: number): void => {
     for (let k = 0; k < ms; k += 100) {
       waitedMs += 100 * share;
@@ -43,7 +43,7 @@ test('a thread that gets no processor is waited for, until it has had its time',
 });
 
 test('a thread that ends is not waited for any longer', async () => {
-  const thread = { alive: () => false, waitedMs: () => 0 };
+  const thread = { alive: () => false, cause: () => '', waitedMs: () => 0 };
   const told = expect(whileAlive(thread, never, 'loading a')).rejects.toThrow('the thread ended');
   vi.advanceTimersByTime(100);
   await told;
