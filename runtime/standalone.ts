@@ -42,6 +42,15 @@ export type SystemOptions = Omit<GroupOptions, 'name' | 'restart' | 'significant
     readonly controlSocket?: boolean;
   };
 
+/** No thread can start with less, and V8 ends the whole process if not even its own objects fit. */
+const HEAP_MIN_MB = 8;
+
+const checkHeap = (memoryMb: number | undefined): void => {
+  if (memoryMb === undefined || !(memoryMb < HEAP_MIN_MB)) return;
+  const remedy = "leave it out for V8's own limit";
+  throw new TypeError(`memoryMb: a thread needs at least ${HEAP_MIN_MB} MiB; ${remedy}`);
+};
+
 /** Builds the specification. Defaults are those of a topology, except that a thread's heap has V8's own limit. */
 export const specOf = (options: SystemOptions): SystemSpec => {
   const { name, dataDir, shutdown, controlSocket, kafka, ...above } = options;
@@ -65,6 +74,7 @@ export const specOf = (options: SystemOptions): SystemSpec => {
     ...(shutdown && { shutdown }),
   };
   const node = parsed(nodeSection, given, 'system');
+  checkHeap(rest.memoryMb);
   checkPhases(lines, node.shutdown);
   if (kafka !== undefined) parsed(kafkaOptions, kafka, 'kafka');
   const root = withMailboxes(lines, { me: node.name, kafka });

@@ -43,6 +43,7 @@ test.each([
   [{ children: [{ name: 'A', module: '' }] }, /^A: .*name/s],
   [{ children: [{ name: 'g', children: [{ name: 'a', module: '', shutdownMs: -1 }] }] }, /^g\.a: /],
   [{ children: [], shutdown: [] }, /^system: .*shutdown/s],
+  [{ children: [], memoryMb: 0 }, /^memoryMb: .*at least 8.*leave it out/],
   [
     { children: [{ name: 'a', module: '', phase: 'upload' }] },
     /^a: no phase upload in shutdown, which has sources, flows, sinks/,
