@@ -120,6 +120,8 @@ export type SupervisorSpec = {
   readonly at?: string;
   /** URL of a module whose default export says what becomes of a child that failed (system/deciders.ts). */
   readonly decider?: string;
+  /** The runtime has added this group for its own actors, so the decider of its parent is not asked about it. */
+  readonly isInternal?: true;
   /** The children are the members of a pool, and one address stands for all of them. */
   readonly pool?: PoolRouting;
 };

@@ -125,7 +125,7 @@ export const withMailboxes = (
   });
   const group: SupervisorSpec = {
     ...{ kind: 'supervisor', name: GROUP, strategy: 'one_for_one', restart: 'permanent' },
-    ...{ intensity: { restarts: 5, periodS: 10 }, children },
+    ...{ intensity: { restarts: 5, periodS: 10 }, isInternal: true, children },
   };
   return { ...kept, children: [group, ...kept.children] };
 };

@@ -100,7 +100,7 @@ export const spread = (
     }),
   );
   const nodes: SupervisorSpec = {
-    ...{ kind: 'supervisor', name: GROUP, strategy: 'one_for_one' },
+    ...{ kind: 'supervisor', name: GROUP, strategy: 'one_for_one', isInternal: true },
     ...{ intensity: { restarts: 5, periodS: 10 }, children: programs },
   };
   const own = groupAt(root, undefined, { me, host });

@@ -61,7 +61,8 @@ export class Deciders {
 
   ask(root: SupervisorSpec, supervisor: string, failure: Failure): Directive {
     const decider = this.byModule.get(groupAt(root, supervisor)?.decider ?? '');
-    if (decider === undefined) return 'restart';
+    // A `stop` that is meant for the program's actors would leave a system that runs on without its network or its mailboxes.
+    if (decider === undefined || groupAt(root, failure.path)?.isInternal) return 'restart';
     const directive = this.answerOf(decider, supervisor, failure);
     if (directive === 'escalate') this.escalating.add(supervisor);
     return directive;

@@ -3,9 +3,13 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { logLine } from '#runtime/cli/event-log.ts';
+import { withMailboxes } from '#runtime/durable/lines.ts';
 import { at, type Decider, type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
+import { spread } from '#runtime/remote/spread.ts';
+import type { SupervisorSpec } from '#runtime/spec.ts';
+import { Deciders } from '#runtime/system/deciders.ts';
 import { problemText } from '#runtime/unwatched.ts';
-import { until } from '#test/kit/actors/system.ts';
+import { actor, until } from '#test/kit/actors/system.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { faller } from './fixtures-deciders/faller.ts';
 
@@ -90,4 +94,19 @@ test('a module without such a function ends the start', async () => {
   await expect(startSystem({ dataDir: made.path, children })).rejects.toThrow(
     /faller\.ts exports no function by default/,
   );
+});
+
+test('the groups that the runtime adds are restarted without asking', async () => {
+  const shop = { ...actor('shop', here('faller')), at: 'home', durable: { maxMb: 1 } };
+  const given: SupervisorSpec = {
+    ...{ kind: 'supervisor', name: 'root', strategy: 'one_for_one', children: [shop] },
+    ...{ intensity: { restarts: 1, periodS: 1 }, decider: here('decider').href },
+  };
+  const all = ['home', 'away'].map((name) => ({ name, address: '', key: '' }));
+  const kept = withMailboxes(given, { me: 'home', kafka: undefined });
+  const root = spread(kept, { me: 'home', all, unreachableMs: 1000 });
+  const deciders = new Deciders(() => {});
+  await deciders.load(root);
+  const answerFor = (path: string) => deciders.ask(root, '', { path, error: 'stop', count: 1 });
+  expect(['nodes', 'mailboxes', 'shop'].map(answerFor)).toEqual(['restart', 'restart', 'stop']);
 });
