@@ -49,6 +49,23 @@ const isWished = ({ services, segment }: Windows): boolean => {
   return areAcquainted(services, pair(sourceHash, destinationHash), ASKED_FOR_FILE, second);
 };
 
+/** Whether either table of services has the entry. */
+export const isInServices = (
+  { services, ownServices, segment }: Windows,
+  ends: number,
+  what: number,
+): boolean =>
+  areAcquainted(services, ends, what, segment.second) ||
+  areAcquainted(ownServices, ends, what, segment.second);
+
+/** Remembers a service between the hosts of the current packet or flow. */
+const keepService = (windows: Windows, view: DataView, ends: number, portHash: number): void => {
+  const { second, sourceAt, destinationAt } = windows.segment;
+  acquaint(windows.services, ends, portHash, second);
+  if (isOneHouse(view, sourceAt, destinationAt))
+    acquaint(windows.ownServices, ends, portHash, second);
+};
+
 /** Whether the current datagram comes from a service that has answered its receiver before, so the sensor missed the request. */
 const isAnswerAgain = ({ services, segment }: Windows): boolean => {
   const { sourceHash, destinationHash, sourcePort, second, protocol } = segment;
@@ -87,15 +104,12 @@ const endsOf = ({ segment }: Windows, turn: Turn, peerHash: number): number =>
   pair(turn.fromInitiator ? segment.sourceHash : segment.destinationHash, peerHash);
 
 /** Whether the service has answered this client within the last hour. */
-export const isServed = (windows: Windows, turn: Turn, peerHash: number, port: number): boolean => {
-  const { services, ownServices, segment } = windows;
-  const ends = endsOf(windows, turn, peerHash);
-  const portHash = hashOfPort(segment.protocol, port);
-  return (
-    areAcquainted(services, ends, portHash, segment.second) ||
-    areAcquainted(ownServices, ends, portHash, segment.second)
+export const isServed = (windows: Windows, turn: Turn, peerHash: number, port: number): boolean =>
+  isInServices(
+    windows,
+    endsOf(windows, turn, peerHash),
+    hashOfPort(windows.segment.protocol, port),
   );
-};
 
 /** Replaces the hash of a port to mean any port. */
 const ANY_PORT = mix(2 ** 16);
@@ -206,36 +220,30 @@ export const noteService = (
   peerHash: number,
   port: number,
 ): void => {
-  const { second, protocol, sourceHash, destinationHash, sourceAt, destinationAt } =
-    windows.segment;
+  const { second, protocol, sourceHash, destinationHash } = windows.segment;
   if (isPage(turn) && !isVisitor(windows, view, turn)) {
     const client = turn.fromInitiator ? sourceHash : destinationHash;
     acquaint(windows.services, pair(client, ANY_SERVER), mix(port), second);
   }
   if (!isSuccess(turn, protocol)) return;
-  const ends = endsOf(windows, turn, peerHash);
-  const portHash = hashOfPort(protocol, port);
-  acquaint(windows.services, ends, portHash, second);
-  if (isOneHouse(view, sourceAt, destinationAt))
-    acquaint(windows.ownServices, ends, portHash, second);
+  keepService(windows, view, endsOf(windows, turn, peerHash), hashOfPort(protocol, port));
 };
 
 /**
  * Like `noteService`, for a connection that continues after a pause. It may be hours old, or older than the sensor, and when its
  * server restarts, all such clients reconnect at once. While it lasts, its hosts stay known peers as if it had just been opened.
  */
-export const noteLongService = (windows: Windows, turn: Turn): void => {
+export const noteLongService = (windows: Windows, view: DataView, turn: Turn): void => {
   const state = windows.connections.words[turn.at + E.state];
   // Once a second is enough, except that a short connection whose handshake was missed never reaches its next second.
   const isDue = turn.idleSeconds > 0 || (state === STATE.midstream && turn.seconds === 0);
   const goesOn = turn.settled ? !turn.again : isDue && turn.answerBytes > 0;
   if (!goesOn) return;
-  const { services, segment } = windows;
-  const { sourceHash, destinationHash, sourcePort, destinationPort, second } = segment;
+  const { sourceHash, destinationHash, sourcePort, destinationPort, second } = windows.segment;
   // In a connection that is first seen in midstream, the lower port is the service's.
   const isOfClient = turn.settled ? sourcePort > destinationPort : turn.fromInitiator;
   const ends = isOfClient ? pair(sourceHash, destinationHash) : pair(destinationHash, sourceHash);
-  acquaint(services, ends, mix(isOfClient ? destinationPort : sourcePort), second);
+  keepService(windows, view, ends, mix(isOfClient ? destinationPort : sourcePort));
   // An attacker can pose as the server of a connection whose start was not seen, so only the client's packets count.
   if (isOfClient) noteConnection(windows, state === STATE.complete);
   else if (turn.settled) {

@@ -328,7 +328,7 @@ const converse = (
   if (p.isFragment) expectFragments(windows, view, turn);
   if (turn.completed) noteConnection(windows, true);
   else noteUnprovenCall(windows, turn);
-  noteLongService(windows, turn);
+  noteLongService(windows, view, turn);
   if (isRefusalUnasked(p, turn)) return countRefusalUnasked(windows, view);
   if (turn.fromInitiator) countParties(windows, view, sender, receiver, turn);
   else onAnswer(windows, view, turn);

@@ -3,9 +3,11 @@ import { expect, test } from 'vitest';
 import { config } from '#actors/features/config.ts';
 import { core, type Self } from '#actors/features/core.ts';
 import { acquaint } from '#actors/features/windows/acquaintances.ts';
+import type { Windows } from '#actors/features/windows/windows.ts';
 import { WINDOWS_MAX } from '#proto/flow-batch.ts';
 import { recorder } from '#runtime/recorder.ts';
 import {
+  ACK,
   newWindows,
   type Packet,
   packetRecords,
@@ -92,24 +94,45 @@ test.each([
   expect(JSON.stringify(counters).includes('window_hosts_evicted')).toBe(isCounted);
 });
 
-test('the browsing of thousands does not make an outage a scan by the monitor', () => {
-  const monitor = '10.9.0.1';
-  const round = (atMs: number): Packet[] =>
-    Array.from({ length: 100 }, (_, k) => ({
-      ...{ atMs: atMs + k, from: monitor, to: `10.8.0.${k + 1}`, protocol: 17 },
-      ...{ fromPort: 40_000 + atMs / 1_000, toPort: 161 },
-    }));
-  const answered = round(0).flatMap((one) => [
-    one,
-    { ...one, from: one.to, to: monitor, fromPort: 161, toPort: 40_000 },
-  ]);
-  const windows = newWindows();
-  windowsOf(answered, windows);
-  // These are the entries that 100,000 connections to the Internet leave between two rounds.
+const MONITOR = '10.9.0.1';
+
+/** Adds the entries that 100,000 connections to the Internet leave. */
+const browse = (windows: Windows): void => {
   for (let k = 0; k < 200_000; k += 1) acquaint(windows.services, k, 443, windows.second + 100);
-  const rows = rowsOf(windowsOf(round(600_000), windows));
-  const failed = rows
-    .filter(({ address }) => address === monitor)
-    .map(({ of }) => of('failedPairs'));
-  expect(Math.max(...failed)).toBe(0);
+};
+
+/** One packet from the monitor to each of 100 hosts. */
+const round = (atMs: number, kind: Partial<Packet>): Packet[] =>
+  Array.from({ length: 100 }, (_, k) => ({
+    ...{ atMs: atMs + k, from: MONITOR, to: `10.8.0.${k + 1}`, fromPort: 40_000 + atMs / 1_000 },
+    ...kind,
+  }));
+
+const answered = (one: Packet): Packet[] => [
+  one,
+  { ...one, from: one.to, to: one.from, fromPort: one.toPort!, toPort: one.fromPort! },
+];
+
+const failuresIn = (packets: readonly Packet[], windows: Windows): number => {
+  const rows = rowsOf(windowsOf(packets, windows)).filter(({ address }) => address === MONITOR);
+  return Math.max(...rows.map(({ of }) => of('failedPairs')));
+};
+
+const POLL = { protocol: 17, toPort: 161 };
+const CONNECT = { toPort: 9_100, flags: SYN };
+
+test('the browsing of thousands does not make an outage a scan by the monitor', () => {
+  const windows = newWindows();
+  windowsOf(round(0, POLL).flatMap(answered), windows);
+  browse(windows);
+  expect(failuresIn(round(600_000, POLL), windows)).toBe(0);
+});
+
+test('nor if its connections have been open for more than an hour', () => {
+  const scrape = { fromPort: 39_000, toPort: 9_100, flags: ACK, payload: 200 };
+  const scrapes = Array.from({ length: 40 }, (_, k) => round(100_000 * k, scrape));
+  const windows = newWindows();
+  windowsOf(scrapes.flat().flatMap(answered), windows);
+  browse(windows);
+  expect(failuresIn(round(4_500_000, CONNECT), windows)).toBe(0);
 });
