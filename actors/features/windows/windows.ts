@@ -60,7 +60,7 @@ export type Windows = {
   readonly acquaintances: Acquaintances;
   /** Clients and the services that have answered them, keyed by the hash of both addresses and the hash of the port. */
   readonly services: Acquaintances;
-  /** The same for servers at the client's own site. In a large network, browsing replaces all of `services` within minutes. */
+  /** The same for servers at the client's own site, and for logins. In a large network, browsing replaces all of `services` within minutes. */
   readonly ownServices: Acquaintances;
   /** DNS servers and the names for which they have returned NXDOMAIN. */
   readonly lostNames: Acquaintances;

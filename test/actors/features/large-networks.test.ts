@@ -4,15 +4,17 @@ import { config } from '#actors/features/config.ts';
 import { core, type Self } from '#actors/features/core.ts';
 import { acquaint } from '#actors/features/windows/acquaintances.ts';
 import type { Windows } from '#actors/features/windows/windows.ts';
-import { WINDOWS_MAX } from '#proto/flow-batch.ts';
+import { LOGIN_DOUBT, SPEECH, WINDOWS_MAX } from '#proto/flow-batch.ts';
 import { recorder } from '#runtime/recorder.ts';
 import {
   ACK,
+  lastWindow,
   newWindows,
   type Packet,
   packetRecords,
   rowsOf,
   SYN,
+  session,
   windowsOf,
 } from '#test/kit/traffic/traffic.ts';
 
@@ -135,4 +137,17 @@ test('nor if its connections have been open for more than an hour', () => {
   windowsOf(scrapes.flat().flatMap(answered), windows);
   browse(windows);
   expect(failuresIn(round(4_500_000, CONNECT), windows)).toBe(0);
+});
+
+test('nor does it make an outdated password a reason for a drop', () => {
+  const login = (atMs: number, speech: number): Packet[] =>
+    session(atMs, MONITOR, 40_000 + atMs / 1_000, '10.8.0.1', 1_883, 60).map((one) =>
+      one.payload === 50 ? { ...one, speech } : one,
+    );
+  const windows = newWindows();
+  windowsOf(login(0, SPEECH.welcome), windows);
+  browse(windows);
+  const refused = Array.from({ length: 20 }, (_, k) => login(600_000 + 1_000 * k, SPEECH.refusal));
+  const { of } = lastWindow(windowsOf(refused.flat(), windows), 'source', MONITOR, 60_000);
+  expect(of('presumedLogins')).toBe(LOGIN_DOUBT.outdated);
 });
