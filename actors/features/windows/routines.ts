@@ -10,14 +10,18 @@ import { hashOfPort, type Segment } from './segment.ts';
 import { mix, pair, pairOfEquals } from './sketch.ts';
 import type { Turn } from './turn.ts';
 
-/** A set of four entries fills one cache line. The least recently tried entry is evicted. */
+/** A set of four entries fills one cache line. */
 const WAYS = 4;
 const SETS = 1 << 14;
-/** An entry holds a hash of client, server and port, the second of the newest round, the rounds, and that second's attempts. */
+/**
+ * An entry holds a hash of client, server and port, the second of the newest round, the rounds, and that second's attempts. These are
+ * 0 after a success.
+ */
 const E = { print: 0, second: 1, rounds: 2, attempts: 3 } as const;
 const ENTRY_WORDS = 4;
 const SET_WORDS = WAYS * ENTRY_WORDS;
 
+const TCP = 6;
 const UDP = 17;
 
 /** A scanner repeats a probe that got no answer once or twice. */
@@ -53,15 +57,22 @@ export const resumeRoutines = ({ words }: Routines, lastSecond: number, second: 
   }
 };
 
+/**
+ * The entry of the lowest rank is evicted. Browsing makes hundreds of successful attempts a second, which must not replace the failed
+ * ones between two rounds of a monitor.
+ */
+const rankOf = (words: Uint32Array, at: number): number =>
+  words[at + E.second]! - (words[at + E.attempts] === 0 ? PAUSE_MAX_S : 0);
+
 /** The offset of the entry, or else of the entry that it would evict. */
 const placeOf = (words: Uint32Array, print: number): number => {
-  const from = (print & (SETS - 1)) * SET_WORDS;
-  let oldest = from;
+  const from = Math.imul(print, SET_WORDS) & (words.length - 1);
+  let lowest = from;
   for (let at = from; at < from + SET_WORDS; at += ENTRY_WORDS) {
     if ((words[at + E.print]! | 0) === print) return at;
-    if (words[at + E.second]! < words[oldest + E.second]!) oldest = at;
+    if (rankOf(words, at) < rankOf(words, lowest)) lowest = at;
   }
-  return oldest;
+  return lowest;
 };
 
 const isCurrent = (words: Uint32Array, at: number, print: number, second: number): boolean =>
@@ -116,7 +127,16 @@ export const noteFleet = (
   words[at + E.print] = print;
   words[at + E.second] = p.second;
   words[at + E.rounds] = Math.min(EXCUSED_MAX, excused + EXCUSED_PER_SERVER);
+  // A fleet ranks like a failed attempt.
+  words[at + E.attempts] = 1;
 };
+
+/** `ahead`: the current packet comes from the client. */
+const endsOf = (p: Segment, ahead: boolean): number =>
+  ahead ? pair(p.sourceHash, p.destinationHash) : pair(p.destinationHash, p.sourceHash);
+
+const portHashOf = (p: Segment, ahead: boolean): number =>
+  hashOfPort(p.protocol, ahead ? p.destinationPort : p.sourcePort);
 
 /** Uses up one exempt attempt for the current packet, if any is left. */
 const isOfFleet = (words: Uint32Array, p: Segment, view: DataView): boolean => {
@@ -128,23 +148,33 @@ const isOfFleet = (words: Uint32Array, p: Segment, view: DataView): boolean => {
   return true;
 };
 
+const noteSuccess = (
+  { routines: { words }, services, segment: p }: Known,
+  ahead: boolean,
+): void => {
+  const ends = endsOf(p, ahead);
+  const portHash = portHashOf(p, ahead);
+  // The entry of a known service counts half-open checks, and a real connection must not hide a flood of those.
+  if (areAcquainted(services, ends, portHash, p.second)) return;
+  const print = pair(ends, portHash);
+  const at = placeOf(words, print);
+  if (isCurrent(words, at, print, p.second)) words[at + E.attempts] = 0;
+};
+
 /**
  * Counts an attempt, and returns whether the current packet or flow opens or fails a routine attempt of its client. Only private
  * addresses have routines, because an external host that keeps scanning must stay blocked.
  */
-export const followRoutine = (
-  { routines: { words }, services, segment: p }: Known,
-  view: DataView,
-  turn: Turn,
-): boolean => {
+export const followRoutine = (known: Known, view: DataView, turn: Turn): boolean => {
+  const { services, segment: p } = known;
+  const { words } = known.routines;
+  const ahead = turn.fromInitiator;
+  if (turn.completed || (turn.answered && p.protocol !== TCP)) noteSuccess(known, ahead);
   const isOpening = turn.attempt || turn.refused || turn.withdrawn;
   if (!isOpening && (p.tcpFlags & TCP_FLAG.syn) === 0) return false;
-  const ahead = turn.fromInitiator;
   if (!isPrivateAt(view, ahead ? p.sourceAt : p.destinationAt)) return false;
-  const ends = ahead
-    ? pair(p.sourceHash, p.destinationHash)
-    : pair(p.destinationHash, p.sourceHash);
-  const portHash = hashOfPort(p.protocol, ahead ? p.destinationPort : p.sourcePort);
+  const ends = endsOf(p, ahead);
+  const portHash = portHashOf(p, ahead);
   // Most attempts go to a service that has answered before, where failures are exempt anyway. Only half-open checks matter there.
   const isServed = areAcquainted(services, ends, portHash, p.second);
   if (isServed && !turn.withdrawn) return false;

@@ -151,3 +151,23 @@ test('nor does it make an outdated password a reason for a drop', () => {
   const { of } = lastWindow(windowsOf(refused.flat(), windows), 'source', MONITOR, 60_000);
   expect(of('presumedLogins')).toBe(LOGIN_DOUBT.outdated);
 });
+
+test.each([
+  ['TCP', (one: Packet) => session(one.atMs, one.from, 50_000, one.to, 443, 300).slice(0, 3)],
+  ['UDP', (one: Packet) => answered({ ...one, protocol: 17, fromPort: 50_000, toPort: 443 })],
+])(
+  'the rounds of a monitor of dead hosts are remembered among new connections by %s',
+  (_, visit) => {
+    // Twice as many connections lie between two rounds as this table has entries.
+    const windows = { ...newWindows(), routines: { words: new Uint32Array(4 * 1_024) } };
+    const failures = Array.from({ length: 4 }, (_, turn) => {
+      const atMs = 300_000 * turn;
+      const visits = Array.from({ length: 2_048 }, (_, k) =>
+        visit({ atMs: atMs + 100 * k, from: clientOf(k % 64), to: `81.${turn}.${k >> 6}.1` }),
+      );
+      return failuresIn([...visits.flat(), ...round(atMs + 250_000, CONNECT)], windows);
+    });
+    expect(failures[0]).toBeGreaterThan(80);
+    expect(failures[3]).toBeLessThan(5);
+  },
+);

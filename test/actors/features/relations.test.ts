@@ -148,7 +148,7 @@ test('sizes and hashes of the tables stay as they are, or files of this version 
   const words = gunzipSync(readFileSync(fileIn(await used())));
   const hashOf = (bytes: Buffer): string =>
     createHash('sha256').update(bytes).digest('hex').slice(0, 16);
-  expect(hashOf(words.subarray(0, -OWN_SERVICES_BYTES))).toBe('5d02ed22fb342b35');
+  expect(hashOf(words.subarray(0, -OWN_SERVICES_BYTES))).toBe('1c9e3274c2932247');
   expect(hashOf(words.subarray(-OWN_SERVICES_BYTES))).toBe('6602749703ea1041');
 });
 
