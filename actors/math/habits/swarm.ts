@@ -26,6 +26,7 @@ export type Swarms = Lru<string, Swarm>;
 const UDP = 17;
 const HOUR_S = 3_600;
 export const SWARM_PEERS = 40;
+const PEERS_KEPT = 4 * SWARM_PEERS;
 const SILENT_SHARE_MIN = 0.4;
 /** The maximum per flow. Games and voice calls send more. */
 const BYTES_MAX = 4_096;
@@ -59,7 +60,12 @@ export const swarm = (
   now.isSharer ||= (get.doubts(view, row) & DOUBT.shares) !== 0;
   if (now.isSharer) return undefined;
   const target = digitsAt(view, row * size + offset.destination);
-  if (now.peers.length < 4 * SWARM_PEERS && !now.peers.includes(target)) {
+  if (!now.peers.includes(target)) {
+    if (now.peers.length >= PEERS_KEPT) {
+      // It is not stored which peers were silent, so the oldest takes an average share with it.
+      now.silent -= now.silent / now.peers.length;
+      now.peers.shift();
+    }
     now.peers.push(target);
     if (get.forwardPackets(view, row) === get.packets(view, row)) now.silent += 1;
   }
