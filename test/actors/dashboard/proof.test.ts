@@ -5,6 +5,7 @@ import { checkPolicy, type ShownPolicy } from '#actors/dashboard/page/proof/chec
 import { crypto } from '#actors/dashboard/page/proof/crypto.ts';
 import { pin, pinnedBy } from '#actors/dashboard/page/proof/pinned.ts';
 import { provenPolicy, verifyCommitProof } from '#proto/commit-proof.ts';
+import { scopeOf } from '#proto/policy-scope.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { FORGERIES, flipped, honest, trust } from '#test/kit/chain/proof-forgeries.ts';
 
@@ -19,6 +20,7 @@ const { rule, action, targets, status, anomaly, committedMs, expiresMs, offence 
 );
 const shown: ShownPolicy = {
   ...{ id: 'policy-1', action, targets, status, anomaly, committedMs, expiresMs, rule, offence },
+  ...scopeOf(JSON.parse(rule).target),
   proof: { commitProof: { base64: base64(honest.bytes) } },
 };
 const withProof = (bytes: Uint8Array): ShownPolicy => ({
@@ -57,6 +59,9 @@ test.each(Object.entries(FORGERIES))('a proof forged in its %s is refuted', (_, 
 test.each([
   ['action', { action: 'allow' }],
   ['targets', { targets: ['192.0.2.99'] }],
+  ['direction', { direction: 'egress' as const }],
+  ['ports', { ports: ['22'] }],
+  ['protocols', { protocols: ['udp'] }],
   ['expiresMs', { expiresMs: expiresMs + 1 }],
   ['offence', { offence: offence + 1 }],
   ['rule', { rule: rule.replace('drop', 'allow') }],

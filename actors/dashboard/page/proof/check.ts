@@ -6,9 +6,11 @@ import { hex, utf8 } from '#proto/bytes.ts';
 import { type ProofFault, provenPolicy, verifyCommitProof } from '#proto/commit-proof.ts';
 import type { Crypto } from '#proto/crypto.ts';
 import { configHash, type Genesis, genesisCommittee } from '#proto/genesis.ts';
+import type { PolicyRule } from '#proto/policy.ts';
+import { type Scope, scopeOf, scopeText } from '#proto/policy-scope.ts';
 
 /** What the page shows, and what the node gives to prove it. */
-export type ShownPolicy = {
+export type ShownPolicy = Scope & {
   readonly id: string;
   readonly action: string;
   readonly targets: readonly string[];
@@ -77,6 +79,10 @@ export const checkPolicy = (shown: ShownPolicy, genesis: Genesis, crypto: Crypto
   if (other !== undefined) return refuted(`the committee agreed on another ${other}`);
   if (policy.targets.join() !== shown.targets.join()) {
     return refuted('the committee agreed on other targets');
+  }
+  const { target = {} } = JSON.parse(shown.rule) as Partial<PolicyRule>;
+  if (scopeText(scopeOf(target)) !== scopeText(shown)) {
+    return refuted('the committee agreed on another direction, or other ports or protocols');
   }
   const { proof, height, timeMs } = proven.value;
   const signed = new Set(proof.anchor.anchorQc.signatures.map(({ signer }) => signer));
