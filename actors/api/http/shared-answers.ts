@@ -33,6 +33,10 @@ const isShared = ({ method, routeOptions: { config } }: FastifyRequest): boolean
 const tagOf = (text: string): string =>
   `W/"${createHash('sha256').update(text).digest('base64url').slice(0, 22)}"`;
 
+/** Whether If-None-Match names the tag. Its comparison is weak, and `*` names any tag (RFC 9110, section 13.1.2). */
+const isNamed = (tag: string, header = ''): boolean =>
+  header === '*' || header.split(/\s*,\s*/).some((one) => one === tag || `W/${one}` === tag);
+
 /** Whether more than `max` requests come in a second. */
 export const newRush = (nowMs: () => number, max: number): (() => boolean) => {
   let second = 0;
@@ -99,8 +103,7 @@ export const shareAnswers = (app: FastifyInstance, nowMs: () => number): void =>
     } else answer?.settle(undefined);
     if (!isAnswer) return payload;
     reply.header('etag', tag);
-    const { 'if-none-match': has = '' } = request.headers;
-    if (!has.split(/\s*,\s*/).includes(tag)) return payload;
+    if (!isNamed(tag, request.headers['if-none-match'])) return payload;
     reply.code(304).removeHeader('content-type');
     // Fastify measures the body of a HEAD response before it drops it, and fails on null.
     return request.method === 'HEAD' ? payload : null;

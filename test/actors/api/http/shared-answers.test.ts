@@ -60,6 +60,8 @@ test('a client that has the answer already is told so', async () => {
   const again = (shown: string) => one.get('/blocks', { headers: { 'if-none-match': shown } });
   const same = await again(`"other", ${tag}`);
   expect([same.status, await same.text()]).toEqual([304, '']);
+  // The comparison is weak, so the prefix W/ does not count (RFC 9110, section 13.1.2).
+  expect([(await again(tag.slice(2))).status, (await again('*')).status]).toEqual([304, 304]);
   head = 2;
   const changed = await again(tag);
   expect([changed.status, await changed.json()]).toEqual([200, { head: 2 }]);
