@@ -71,6 +71,13 @@ const unfinishedOf = ({ ok, decisions = [] }: Partial<OrderOutcome>): string => 
 /** The names of the notes of the changes that have begun. */
 const notes = new WeakMap<FastifyRequest, string>();
 
+/** For each request that only got an earlier response again, the id of the earlier request. */
+const originals = new WeakMap<FastifyRequest, string>();
+
+export const markRepeat = (request: FastifyRequest, originalId: string): void => {
+  originals.set(request, originalId);
+};
+
 /** Whether the route needs a role. The body of a request for it is read only once the caller is admitted. */
 const isGuarded = ({ routeOptions }: FastifyRequest): boolean => {
   const { access = 'impossible' } = routeOptions.config;
@@ -86,6 +93,8 @@ const callOf = (
   const outcome = outcomeOf(reply);
   const [{ reason, targets }, said] = [fieldsOf(request.body), fieldsOf(answer)];
   const reasons = outcome === 'done' ? [unfinishedOf(said), textOf(reason)] : [textOf(said.detail)];
+  const original = originals.get(request);
+  if (original !== undefined) reasons.unshift(`repeats request ${original}, and changed nothing`);
   const note = notes.get(request);
   return {
     atMs,

@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { markRepeat } from '../audit/calls.ts';
 import { ProblemError } from './conventions.ts';
 import { READING } from './methods.ts';
 
@@ -14,7 +15,12 @@ export const KEPT_MAX = 1000;
 const ANSWER_CHARACTERS_MAX = 64 << 10;
 
 type Answer = { readonly status: number; readonly type: unknown; readonly text: string };
-type Kept = { readonly asked: string; readonly atMs: number; answer?: Answer };
+type Kept = {
+  readonly asked: string;
+  readonly atMs: number;
+  readonly requestId: string;
+  answer?: Answer;
+};
 
 /** Scopes the key to the caller, since other callers may choose the same key. */
 const idOf = ({ identity, headers }: FastifyRequest): string | undefined => {
@@ -49,7 +55,7 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
     const asked = askedBy(request);
     const first = kept.get(id);
     if (first === undefined) {
-      kept.set(id, { asked, atMs: now() });
+      kept.set(id, { asked, atMs: now(), requestId: request.id });
       own.set(request, id);
       return done();
     }
@@ -62,6 +68,7 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
         'the first request with this Idempotency-Key is still in progress',
       );
     }
+    markRepeat(request, first.requestId);
     const { status, type, text } = first.answer;
     reply.code(status).header('content-type', type).send(text);
   });

@@ -51,6 +51,22 @@ test('a write is told with who, what and why before its client has the answer; r
   expect(JSON.stringify(host.calls)).not.toContain(TOKEN);
 });
 
+test('a change that is repeated with its Idempotency-Key is not told as made twice', async () => {
+  host = await openHttp({
+    settings: { operatorTokenFile },
+    respond: () => ({ kind: 'view', view: { engaged: true } as never }),
+  });
+  const { headers, ...call } = write(`Bearer ${TOKEN}`);
+  const keyed = { ...call, headers: { ...headers, 'idempotency-key': 'once' } };
+  await host.get('/control/kill-switch', keyed);
+  await host.get('/control/kill-switch', keyed);
+  expect(host.requests).toHaveLength(1);
+  expect(host.calls.map(({ reason }) => reason)).toEqual([
+    'wrong blocks',
+    'repeats request r-7, and changed nothing; wrong blocks',
+  ]);
+});
+
 test('a refusal is told with what the client was told', async () => {
   host = await openHttp({ settings: { operatorTokenFile } });
   await host.get('/control/kill-switch', write('Bearer wrong'));
