@@ -82,3 +82,23 @@ test(
     expect(await row.textContent()).toBe('farunreachableon the node away');
   },
 );
+
+const NO_CHAIN = { status: 503, json: { code: 'unavailable', detail: 'this node has no chain' } };
+
+test(
+  'a node without a chain shows its attacks while it is asked for policies again (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    await page.route('**/api/v1/policies?*', (route) => route.fulfill(NO_CHAIN));
+    await page.goto(host().url);
+    await passUntil(page, 'Latest incidents');
+    let isAsked = false;
+    await page.route('**/api/v1/policies?*', () => {
+      isAsked = true;
+    });
+    while (!isAsked) await page.clock.runFor(1000);
+    await page.clock.runFor(100);
+    expect(await page.getByRole('heading', { level: 1 }).textContent()).toContain('under way');
+  },
+);

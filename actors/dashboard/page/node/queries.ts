@@ -1,5 +1,11 @@
 /** The pages' cached and refreshed queries. Each has one key, so that components share its response. */
-import { keepPreviousData, QueryClient, useQuery } from '@tanstack/react-query';
+import {
+  keepPreviousData,
+  QueryClient,
+  type UseQueryResult,
+  useQuery,
+} from '@tanstack/react-query';
+import { useState } from 'react';
 import { FIRST } from '#actors/api/client.ts';
 import type { HourView } from '#actors/api/views.ts';
 import type { AnomalyPage, PolicyPage, Traffic, WholeAnomaly, WholePolicy } from './answers.ts';
@@ -28,13 +34,36 @@ export const client = new QueryClient({
   },
 });
 
-export const useAnswer = <T>(path: string | undefined, everyMs?: number) =>
-  useQuery({
+type Known<T> = {
+  readonly data: T | undefined;
+  readonly error: Error | null;
+  readonly isPending: boolean;
+};
+
+/**
+ * Keeps the failure of `path` until the next attempt has ended. A query without data forgets its error whenever it asks again, so a page
+ * would alternate between the failure and waiting on a node that lacks that part.
+ */
+const useKnown = <T>(path: string | undefined, query: UseQueryResult<T>): Known<T> => {
+  const [failed, setFailed] = useState<{ path: string | undefined; error: Error }>();
+  const { data, error, isPending, isPlaceholderData } = query;
+  if (failed !== undefined && failed.path === path && (isPending || isPlaceholderData)) {
+    return { data: undefined, error: failed.error, isPending: false };
+  }
+  const fault = data === undefined && error !== null ? error : undefined;
+  if (fault !== failed?.error) setFailed(fault && { path, error: fault });
+  return { data, error, isPending };
+};
+
+export const useAnswer = <T>(path: string | undefined, everyMs?: number): Known<T> => {
+  const query = useQuery({
     queryKey: [path],
     queryFn: ({ signal }) => ask<T>(path!, { signal }),
     enabled: path !== undefined,
     ...(everyMs !== undefined && { refetchInterval: everyMs }),
   });
+  return useKnown(path, query);
+};
 
 /** `seen` holds the latest counts from the live overview, so the query key changes with them. */
 const counted = <T>(path: string, seen = '') => ({
@@ -45,7 +74,8 @@ const counted = <T>(path: string, seen = '') => ({
 });
 
 /** Refetches when the counts in the live overview change, instead of polling. */
-const useCounted = <T>(path: string, seen?: string) => useQuery(counted<T>(path, seen));
+const useCounted = <T>(path: string, seen?: string): Known<T> =>
+  useKnown(path, useQuery(counted<T>(path, seen)));
 
 export const useAnomalies = () => useCounted<AnomalyPage>(FIRST.anomalies, useLive().news?.reports);
 

@@ -40,11 +40,11 @@ type Lifetimes = { readonly parameters?: { readonly ttlLadderS?: readonly number
 /** An order counts from now, so it asks for the time that is left plus a day, up to the longest lifetime on the chain. */
 const Extension = ({ policy }: { policy: Policy }) => {
   const leftS = Math.max(0, Math.ceil((policy.expiresMs - useNow()) / 1000));
-  const { data, isFetched } = useAnswer<{ readonly genesis: Lifetimes }>('/genesis');
+  const { data, isPending } = useAnswer<{ readonly genesis: Lifetimes }>('/genesis');
   // If the genesis cannot be read, the node refuses what is too long.
   const longestS = Math.max(...(data?.genesis.parameters?.ttlLadderS ?? [Infinity]));
   const forS = Math.min(leftS + DAY_S, longestS);
-  if (!isFetched || forS <= leftS) return null;
+  if (isPending || forS <= leftS) return null;
   const isCut = forS < leftS + DAY_S;
   return (
     <Order
