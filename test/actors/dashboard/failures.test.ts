@@ -1,5 +1,5 @@
 /** What the page says when single requests fail, at the node or at a proxy in front of it. */
-import type { Page } from 'playwright-core';
+import type { Page, Route } from 'playwright-core';
 import { expect, test } from 'vitest';
 import { PATIENCE_MS, visit, WITH_BROWSER } from './visit.ts';
 
@@ -86,19 +86,22 @@ test(
 const NO_CHAIN = { status: 503, json: { code: 'unavailable', detail: 'this node has no chain' } };
 
 test(
-  'a node without a chain shows its attacks while it is asked for policies again (needs chromium)',
+  'a node without a chain shows its attacks and its agent, also while it is asked again (needs chromium)',
   WITH_BROWSER,
   async () => {
     const page = await newPage();
     await page.route('**/api/v1/policies?*', (route) => route.fulfill(NO_CHAIN));
     await page.goto(host().url);
     await passUntil(page, 'Latest incidents');
-    let isAsked = false;
-    await page.route('**/api/v1/policies?*', () => {
-      isAsked = true;
-    });
-    while (!isAsked) await page.clock.runFor(1000);
+    const open: Route[] = [];
+    await page.route('**/api/v1/policies?*', (route) => void open.push(route));
+    while (open.length === 0) await page.clock.runFor(1000);
     await page.clock.runFor(100);
     expect(await page.getByRole('heading', { level: 1 }).textContent()).toContain('under way');
+    await page.route('**/api/v1/policies?*', (route) => route.fulfill(NO_CHAIN));
+    for (const route of open) await route.fulfill(NO_CHAIN);
+    await page.getByRole('link', { name: 'Enforcement' }).click();
+    await passUntil(page, NO_CHAIN.json.detail);
+    expect(await page.getByRole('main').textContent()).toContain('The agent of this node');
   },
 );

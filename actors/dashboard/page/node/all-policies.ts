@@ -78,10 +78,11 @@ export const useMerged = (
 };
 
 export const useAllPolicies = (nowMs: number) => {
-  const { data: first, isPending } = usePolicies();
+  const { data: first, error: firstError, isPending } = usePolicies();
   const pages = usePolicyPages(FIRST, !isPending);
   useFurtherPages(pages, true);
-  const { data, hasNextPage, error } = pages;
+  const { data, hasNextPage } = pages;
+  const error = firstError ?? pages.error;
   const policies = useMerged(first, data?.pages, nowMs);
   const isKnown = data !== undefined;
   const isWhole = isKnown && !hasNextPage;

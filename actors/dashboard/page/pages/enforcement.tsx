@@ -36,8 +36,8 @@ const textOf = (policy: Policy): string => {
   return searchable([...names, scopeText(policy)]);
 };
 
-/** `knownPackets` is the number of packets from known clients that the agent's policies have stopped. */
-const AgentCard = ({ agent, knownPackets }: { agent: Agent; knownPackets: number }) => {
+/** `knownPackets` is the number of packets from known clients that the agent's policies have stopped, if the policies are known. */
+const AgentCard = ({ agent, knownPackets }: { agent: Agent; knownPackets?: number }) => {
   const { backend, coverage, packets, byStatus } = agent;
   const stopped = (packets.drop ?? 0) + (packets.reject ?? 0) + (packets.rate_limit ?? 0);
   return (
@@ -58,10 +58,12 @@ const AgentCard = ({ agent, knownPackets }: { agent: Agent; knownPackets: number
           <dt>Stopped so far</dt>
           <dd>{backend === 'noop' ? 'nothing' : count(stopped, 'packet')}</dd>
         </div>
-        <div>
-          <dt>Of these from known clients</dt>
-          <dd>{count(knownPackets, 'packet')}</dd>
-        </div>
+        {knownPackets !== undefined && (
+          <div>
+            <dt>Of these from known clients</dt>
+            <dd>{count(knownPackets, 'packet')}</dd>
+          </div>
+        )}
         {Object.entries(byStatus).map(([status, n]) => (
           <div key={status}>
             <dt>Policies: {policyStatus(status, backend)}</dt>
@@ -129,8 +131,16 @@ export const Enforcement = () => {
     () => policies.reduce((sum, one) => sum + (one.enforcement?.knownPackets ?? 0), 0),
     [policies],
   );
-  if (error !== null && !isKnown) return <Failed fault={error} />;
   const agent = overview?.enforcement ?? null;
+  if (error !== null && !isKnown) {
+    // The brake needs no chain, and a node that runs only an agent has none.
+    return (
+      <>
+        <Failed fault={error} />
+        {agent !== null && <AgentCard agent={agent} />}
+      </>
+    );
+  }
   return (
     <>
       <div>
