@@ -140,3 +140,29 @@ test('missing traffic is not blamed on age alone (needs chromium)', WITH_BROWSER
   await page.goto(`${host().url}/incidents/${report.id}`);
   expect(await page.getByText('has kept nothing').textContent()).toContain('restart');
 });
+
+/** Makes the page poll for the node's overview, and changes what that says of the agent. */
+const withAgent = async (page: Page, change: (agent: object) => object | null): Promise<void> => {
+  await page.route('**/api/v1/live', (route) => route.abort());
+  await page.route('**/api/v1/dashboard/overview', async (route) => {
+    const overview = (await (await fetch(route.request().url())).json()) as { enforcement: object };
+    await route.fulfill({ json: { ...overview, enforcement: change(overview.enforcement) } });
+  });
+};
+
+test(
+  'a node without an agent does not say that a policy is not in force (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    await withAgent(page, () => null);
+    const policies = [{ ...policyAt(0, Date.now()), enforcement: null }];
+    await answer(page, '/policies?*', { policies, activeInState: 1, next: null });
+    const anomalies = [reportAt(0, Date.now())];
+    await answer(page, '/anomalies?*', { anomalies, total: 1, next: null });
+    await page.goto(host().url);
+    await page.getByText('agreed by the committee').waitFor();
+    const said = await page.getByLabel('The gravest attack').textContent();
+    expect(said).not.toMatch(/not in force|not yet/);
+  },
+);

@@ -2,6 +2,7 @@
 import { useMemo } from 'react';
 import { type Attack, attacksOf, type Reported } from '../words/attacks.ts';
 import { useFurtherPages, useMerged, usePolicyPages } from './all-policies.ts';
+import { useLive } from './live.ts';
 import { usePolicies } from './queries.ts';
 
 const ACTIVE = '/policies?active=true&limit=200';
@@ -15,14 +16,15 @@ export const useAttacks = (
   const older = usePolicyPages(ACTIVE, hasOlder);
   const pages = hasOlder ? older.data?.pages : undefined;
   const policies = useMerged(first, pages, nowMs);
+  const hasAgent = useLive().overview?.enforcement !== null;
   const attacks = useMemo(() => {
-    const all = reported && attacksOf(reported, first && policies);
+    const all = reported && attacksOf(reported, first && policies, hasAgent);
     // After a burst of new policies, some lie between the newest and the pages until those are loaded again.
     const lastId = first?.policies.at(-1)?.id;
     const isJoined = pages?.some(({ policies }) => policies.some(({ id }) => id === lastId));
     if (!hasOlder || (isJoined && pages?.at(-1)?.next === null)) return all;
     return all?.map((one): Attack => (one.answers.length > 0 ? one : { ...one, state: 'unknown' }));
-  }, [reported, first, hasOlder, pages, policies]);
+  }, [reported, first, hasOlder, pages, policies, hasAgent]);
   useFurtherPages(older, hasOlder && (attacks ?? []).some(({ state }) => state !== 'enforced'));
   return attacks;
 };

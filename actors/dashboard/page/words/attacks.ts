@@ -40,10 +40,19 @@ export type Attack = {
   readonly answers: readonly Answering[];
   /**
    * enforced: a firewall acts on it; watched: the agent would, but touches no firewall; held: it waits for a person;
-   * agreed: committed, not in force yet; narrow: a policy names its address, but only some ports or protocols;
+   * agreed: committed, not in force yet; elsewhere: committed, and this node has no agent to say more;
+   * narrow: a policy names its address, but only some ports or protocols;
    * open: no policy is against it now; unknown: this node has not said which there are.
    */
-  readonly state: 'enforced' | 'watched' | 'held' | 'agreed' | 'narrow' | 'open' | 'unknown';
+  readonly state:
+    | 'enforced'
+    | 'watched'
+    | 'held'
+    | 'agreed'
+    | 'elsewhere'
+    | 'narrow'
+    | 'open'
+    | 'unknown';
 };
 
 /** A pause after which the same attacker at the same target is a new attack. */
@@ -108,6 +117,7 @@ const attackOf = (group: Group, candidates: readonly Candidate[] | undefined): A
 export const attacksOf = (
   reported: readonly Reported[],
   policies: readonly Answering[] | undefined,
+  hasAgent = true,
 ): readonly Attack[] => {
   const groups: Group[] = [];
   const open = new Map<string, Group>();
@@ -123,7 +133,10 @@ export const attacksOf = (
     open.set(key, begun);
   }
   const candidates = policies?.map((policy) => ({ policy, reach: reachOf(policy) }));
-  return groups.map((group) => attackOf(group, candidates));
+  return groups.map((group) => {
+    const attack = attackOf(group, candidates);
+    return attack.state === 'agreed' && !hasAgent ? { ...attack, state: 'elsewhere' } : attack;
+  });
 };
 
 export const isUnderWay = ({ lastMs }: Attack, nowMs: number): boolean =>

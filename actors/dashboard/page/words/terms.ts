@@ -32,6 +32,7 @@ export const ATTACK_STATES: { readonly [S in Attack['state']]: Standing } = {
   watched: { text: 'only watched', tone: 'warn' },
   held: { text: 'waits for approval', tone: 'warn' },
   agreed: { text: 'agreed, not in force yet', tone: 'warn' },
+  elsewhere: { text: 'agreed', tone: '' },
   narrow: { text: 'policy for some traffic only', tone: 'warn' },
   open: { text: 'no policy in force', tone: '' },
   unknown: { text: 'not known', tone: '' },

@@ -52,7 +52,7 @@ const lastPacketMs = ({ fromMs, stepMs, source, stopped }: Around): number | und
 /** `first` is the attack's first report. If the traffic is given in `around`, the timeline extends to the last packet. */
 export const wayOf = (
   first: Told,
-  { answers }: Pick<Attack, 'answers'>,
+  { answers, state }: Pick<Attack, 'answers'> & Partial<Pick<Attack, 'state'>>,
   around?: Around,
 ): readonly Step[] => {
   const { detectedAtMs, chain } = first;
@@ -72,11 +72,13 @@ export const wayOf = (
   const answered: readonly Told[] = [
     ['applied', isEarlier ? `${earlier}, for another attack` : place, applied || undefined],
   ];
+  // Without an agent or a chain, this node cannot tell that a firewall lacks the policy.
+  const isUntold = state === 'elsewhere' || state === 'unknown';
   const own: readonly Told[] = [
     ...(isLive ? [['seen', 'first packet', seen] as const] : []),
     ['detected', 'recognised', detectedAtMs],
     ['agreed', 'agreed by the committee', chain?.committedMs ?? undefined],
-    ...(isEarlier ? [] : answered),
+    ...(isEarlier || isUntold ? [] : answered),
     ...(lastMs === null
       ? []
       : [
