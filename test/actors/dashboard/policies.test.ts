@@ -3,7 +3,7 @@ import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
 import { gotoLive } from '#test/kit/api/browser.ts';
 import { policyAt, reportAt } from '#test/kit/api/page-host.ts';
-import { visit, WITH_BROWSER } from './visit.ts';
+import { PATIENCE_MS, visit, WITH_BROWSER } from './visit.ts';
 
 const { host, newPage } = visit(500);
 
@@ -164,5 +164,28 @@ test(
     await page.getByText('agreed by the committee').waitFor();
     const said = await page.getByLabel('The gravest attack').textContent();
     expect(said).not.toMatch(/not in force|not yet/);
+  },
+);
+
+test(
+  'the packets of known clients follow those that were stopped (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    let knownPackets = 7;
+    await withAgent(page, (agent) => ({ ...agent, packets: { drop: 10 * knownPackets } }));
+    const policy = policyAt(0, Date.now());
+    await page.route('**/api/v1/policies?*', (route) => {
+      const policies = [{ ...policy, enforcement: { ...policy.enforcement, knownPackets } }];
+      return route.fulfill({ json: { policies, activeInState: 1, next: null } });
+    });
+    await page.goto(`${host().url}/enforcement`);
+    await page.getByText('7 packets').waitFor();
+    knownPackets = 9;
+    const look = async (): Promise<string | null> => {
+      await page.clock.fastForward(3000);
+      return page.locator('dt:text("from known clients") + dd').textContent();
+    };
+    await expect.poll(look, { timeout: PATIENCE_MS / 2 }).toBe('9 packets');
   },
 );

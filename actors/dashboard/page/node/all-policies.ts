@@ -10,11 +10,14 @@ const FIRST = '/policies?limit=200';
 /** An outdated list waits this long for each of its pages before it is loaded again, so a long one costs the node no more. */
 const PAGE_MS = 2000;
 
-/** The pages from `path` on that have been asked for. They are loaded again after policies have begun, ended or changed their status. */
-export const usePolicyPages = (path: string, enabled: boolean) => {
+/**
+ * The pages from `path` on that have been asked for. They are loaded again after policies have begun, ended or changed their status,
+ * or `counts` has changed.
+ */
+export const usePolicyPages = (path: string, enabled: boolean, counts?: object) => {
   const first = usePolicies().data;
   const byStatus = useLive().overview?.enforcement?.byStatus;
-  const seen = JSON.stringify([first?.activeInState, first?.policies[0]?.id, byStatus]);
+  const seen = JSON.stringify([first?.activeInState, first?.policies[0]?.id, byStatus, counts]);
   return useInfiniteQuery({
     queryKey: ['policy pages', path],
     queryFn: async ({ pageParam, signal }) => ({
@@ -79,7 +82,8 @@ export const useMerged = (
 
 export const useAllPolicies = (nowMs: number) => {
   const { data: first, error: firstError, isPending } = usePolicies();
-  const pages = usePolicyPages(FIRST, !isPending);
+  const packets = useLive().overview?.enforcement?.packets;
+  const pages = usePolicyPages(FIRST, !isPending, packets);
   useFurtherPages(pages, true);
   const { data, hasNextPage } = pages;
   const error = firstError ?? pages.error;
@@ -90,5 +94,14 @@ export const useAllPolicies = (nowMs: number) => {
   const inForce = isWhole
     ? policies.filter(({ active }) => active).length
     : (first ?? data?.pages[0])?.activeInState;
-  return { policies, inForce, isWhole, error, isKnown };
+  // Only the pages follow the packets, so `first` may have older counts.
+  const knownPackets = useMemo(
+    () =>
+      merged(undefined, data?.pages).reduce(
+        (sum, one) => sum + (one.enforcement?.knownPackets ?? 0),
+        0,
+      ),
+    [data],
+  );
+  return { policies, knownPackets, inForce, isWhole, error, isKnown };
 };

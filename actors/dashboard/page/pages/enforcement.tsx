@@ -119,7 +119,7 @@ const Filters = ({ find, state }: { find: string; state: string }) => {
 
 export const Enforcement = () => {
   const { overview } = useLive();
-  const { policies, inForce, isWhole, isKnown, error } = useAllPolicies(useNow(5000));
+  const { policies, knownPackets, inForce, isWhole, isKnown, error } = useAllPolicies(useNow(5000));
   const [search] = useSearchParams();
   const find = search.get('find') ?? '';
   const state = search.get('state') ?? '';
@@ -127,10 +127,6 @@ export const Enforcement = () => {
     const isSought = searchFor(find);
     return policies.filter((one) => fits(one, state) && (find === '' || isSought(textOf(one))));
   }, [policies, find, state]);
-  const knownPackets = useMemo(
-    () => policies.reduce((sum, one) => sum + (one.enforcement?.knownPackets ?? 0), 0),
-    [policies],
-  );
   const agent = overview?.enforcement ?? null;
   if (error !== null && !isKnown) {
     // The brake needs no chain, and a node that runs only an agent has none.
