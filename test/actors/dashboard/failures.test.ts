@@ -105,3 +105,16 @@ test(
     expect(await page.getByRole('main').textContent()).toContain('The agent of this node');
   },
 );
+
+test(
+  'the end of an audit log that has rotated is not called an empty log (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    const json = { name: 'ann', role: 'operator', untilMs: null, logins: [] };
+    await page.route('**/api/v1/session', (route) => route.fulfill({ json }));
+    await page.route('**/api/v1/audit?*', (route) => route.fulfill({ json: { entries: [] } }));
+    await page.goto(`${host().url}/audit?before=9000`);
+    expect(await page.locator('.blank').textContent()).toBe('Older entries are no longer kept.');
+  },
+);

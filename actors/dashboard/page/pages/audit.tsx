@@ -83,7 +83,13 @@ const Entries = () => {
         const last = list.at(-1);
         return (
           <>
-            {list.length === 0 && <Blank title="Nobody has changed anything." />}
+            {list.length === 0 && (
+              <Blank
+                title={
+                  before > 1 ? 'Older entries are no longer kept.' : 'Nobody has changed anything.'
+                }
+              />
+            )}
             {list.length > 0 && <Table entries={list} />}
             <div className="row">
               <span className="soft">{count(list.length, 'entry', 'entries')}</span>
