@@ -5,6 +5,7 @@
  */
 import { type Address, type Cidr, contains, formatIp, isV4, parseIp } from '#proto/ip.ts';
 import { type PolicyRule, targetNetworks } from '#proto/policy.ts';
+import { ruleInForce } from '../policies/registry.ts';
 import type { PolicyEffect } from './backend.ts';
 import type { Contents } from './set-elements.ts';
 
@@ -44,13 +45,14 @@ export type PolicyFacts = {
   readonly committedMs: number;
   /** The count from before this agent was restarted. */
   readonly knownPackets?: number;
+  readonly isReleased?: boolean;
 };
 
 type Policy = {
   readonly networks: readonly Cidr[];
   readonly isLimit: boolean;
-  /** Hits are counted by sender, so they say nothing about a policy that only stops packets to its target. */
-  readonly isEgress: boolean;
+  /** How much it stops of what its targets send. Hits are counted by sender, whichever policy stopped the packet. */
+  readonly stops: 'nothing' | 'some' | 'everything';
   readonly committedMs: number;
   readonly sinceMs: number;
   effect: PolicyEffect;
@@ -69,6 +71,15 @@ const growth = (before: Counts, now: Counts): readonly (readonly [string, number
 const sum = (counts: readonly Counted[]): number =>
   counts.reduce((total, { packets }) => total + packets, 0);
 
+const stopsOf = ({ action, target, guardrails }: PolicyRule): Policy['stops'] => {
+  const { direction, protocols = [], ports = [] } = target;
+  if (action === 'allow' || guardrails.dry_run === true || direction === 'egress') return 'nothing';
+  return action === 'rate_limit' || protocols.length + ports.length > 0 ? 'some' : 'everything';
+};
+
+const covers = ({ networks }: Policy, address: Address): boolean =>
+  networks.some((one) => contains(one, address));
+
 /** A block of a single address hits it on purpose, because its evidence cannot be forged. Every other hit is collateral damage. */
 const isMeant = ({ isLimit, networks }: Policy, address: Address): boolean =>
   !isLimit && networks.some((one) => one.bits === ADDRESS_BITS && contains(one, address));
@@ -86,11 +97,15 @@ const effectOf = (
   hits: readonly Counted[],
   strangers: readonly Counted[],
   seconds: number,
+  blocks: readonly Policy[],
 ): PolicyEffect => {
-  const { effect, networks, isLimit, isEgress, committedMs } = policy;
+  const { effect, isLimit, stops, committedMs } = policy;
   const within = (counts: readonly Counted[]): readonly Counted[] =>
-    counts.filter(({ address }) => networks.some((one) => contains(one, address)));
-  const stopped = isEgress ? [] : within(hits);
+    counts.filter(({ address }) => covers(policy, address));
+  // Blocks come first in the firewall, so no packet of a blocked address reaches a limit.
+  const isReached = ({ address }: Counted): boolean =>
+    !isLimit || !blocks.some((block) => covers(block, address));
+  const stopped = stops === 'nothing' ? [] : within(hits).filter(isReached);
   const known = stopped.filter((one) => one.sinceMs <= committedMs - KNOWN_BEFORE_MS);
   const collateral = known.filter(({ address }) => !isMeant(policy, address));
   return {
@@ -105,6 +120,8 @@ export const policyEffects = () => {
   /** When each client was first seen, Unix ms. */
   let clientSince = new Map<string, number>();
   let last: { readonly observed: Observed; readonly atMs: number } | undefined;
+  /** The policies that stopped everything at the last reading. One that has ended since may have caused the next hits. */
+  let lastBlocks: readonly Policy[] = [];
 
   const counted = (
     grown: readonly (readonly [string, number])[],
@@ -118,12 +135,13 @@ export const policyEffects = () => {
 
   return {
     /** Registers a policy that comes into force or is written again. */
-    put: ({ id, rule, committedMs, knownPackets = 0 }: PolicyFacts, atMs: number): void => {
+    put: (facts: PolicyFacts, atMs: number): void => {
+      const { id, rule, committedMs, knownPackets = 0 } = facts;
       const known = policies.get(id);
       policies.set(id, {
         networks: targetNetworks(rule.target),
         isLimit: rule.action === 'rate_limit',
-        isEgress: rule.target.direction === 'egress',
+        stops: stopsOf(ruleInForce(facts)),
         committedMs,
         sinceMs: known?.sinceMs ?? atMs,
         effect: known?.effect ?? { knownPackets, collateralPackets: 0, strangersPerS: undefined },
@@ -145,15 +163,18 @@ export const policyEffects = () => {
       const hits = counted(growth(before?.hits ?? new Map(), observed.hits), atMs);
       const strangers = counted(growth(before?.strangers ?? new Map(), observed.strangers), atMs);
       const isUncounted = uncountedIn(observed.strangers);
+      const blocks = [...policies.values()].filter(({ stops }) => stops === 'everything');
+      const recentBlocks = [...new Set([...lastBlocks, ...blocks])];
       for (const policy of policies.values()) {
         if (!policy.isLimit && hits.length === 0) continue;
         const seconds = (atMs - Math.max(policy.sinceMs, last?.atMs ?? 0)) / MS_PER_S;
-        policy.effect = effectOf(policy, hits, strangers, seconds);
+        policy.effect = effectOf(policy, hits, strangers, seconds, recentBlocks);
         if (policy.isLimit && policy.networks.some(isUncounted)) {
           policy.effect = { ...policy.effect, strangersPerS: Number.POSITIVE_INFINITY };
         }
       }
       last = { observed, atMs };
+      lastBlocks = blocks;
     },
     /** Returns the effects of all limits, and of the policies that stopped packets from known clients. */
     effects: (): ReadonlyMap<string, PolicyEffect> =>

@@ -1,7 +1,7 @@
 /** What the counters of the firewall say about each policy. */
 import { expect, test } from 'vitest';
 import { NOTHING_OBSERVED, policyEffects } from '#actors/enforcer/backends/policy-effects.ts';
-import { entryOf } from '../../../integration/firewall/backends.ts';
+import { entryOf, type Wish } from '../../../integration/firewall/backends.ts';
 
 const TARGET = '192.0.2.7';
 
@@ -38,4 +38,41 @@ test('a limit whose packets cannot be counted for lack of room does not seem idl
   // The third limit has its counter, and the fourth one has room in the set of its own family.
   expect(idleWith(counted, 10_000)).toEqual([false, false, true, true]);
   expect(idleWith(counted.slice(1), 20_000)).toEqual([true, true, true, true]);
+});
+
+const INBOUND = { ips: [TARGET], direction: 'ingress' as const };
+const LIMIT: Wish = { action: 'rate_limit', target: INBOUND };
+
+/** Policies against a client that the host has known for long. `stop` adds 50 stopped packets and returns each policy's count. */
+const againstClient = (...wishes: readonly Wish[]) => {
+  const entries = wishes.map(entryOf);
+  const effects = policyEffects();
+  const known = { ...NOTHING_OBSERVED, clients: new Map([[TARGET, Number.POSITIVE_INFINITY]]) };
+  effects.observe(known, 0);
+  for (const entry of entries) effects.put(entry, entry.committedMs);
+  let packets = 0;
+  const stop = (): readonly number[] => {
+    packets += 50;
+    effects.observe({ ...known, hits: new Map([[TARGET, packets]]) }, Date.now());
+    return entries.map(({ id }) => effects.effects().get(id)?.knownPackets ?? 0);
+  };
+  return { entries, effects, stop };
+};
+
+test.each<readonly [string, Wish, readonly number[]]>([
+  ['a block of the address', { target: INBOUND }, [0, 50]],
+  ['a block of its network', { action: 'reject', target: { cidrs: ['192.0.2.0/24'] } }, [0, 50]],
+  ['a block of one port', { target: { ...INBOUND, ports: [25] } }, [50, 50]],
+  ['a block of what is sent to it', { target: { ...INBOUND, direction: 'egress' } }, [50, 0]],
+  ['a dry run', { target: INBOUND, dryRun: true }, [50, 0]],
+  ['an allowance', { action: 'allow', target: INBOUND }, [50, 0]],
+])('beside %s, packets count only for the policies that can have stopped them', (_, other, due) => {
+  expect(againstClient(LIMIT, other).stop()).toEqual(due);
+});
+
+test('the last packets of a block that has ended do not count against a limit', () => {
+  const { entries, effects, stop } = againstClient(LIMIT, { target: INBOUND });
+  stop();
+  effects.drop(entries[1]!.id);
+  expect([stop()[0], stop()[0]]).toEqual([0, 50]);
 });
