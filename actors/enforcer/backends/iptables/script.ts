@@ -22,7 +22,8 @@ type Hook = (typeof HOOKS)[number];
 
 export type Table = 'filter' | 'security';
 
-const STAGES = ['DRY', 'DROP', 'REJECT', 'LIMIT'] as const;
+const STOPPING = ['DROP', 'REJECT', 'LIMIT'] as const;
+const STAGES = ['DRY', ...STOPPING] as const;
 /** UDP services whose responses are much larger than their requests. One rule can name at most 15 ports. */
 const REFLECTOR_PORTS = '17,19,53,69,111,123,137,161,389,520,1900,3283,3702,5353,11211';
 type Stage = (typeof STAGES)[number];
@@ -44,6 +45,7 @@ export const CHAINS: readonly string[] = [
   `${CHAIN}-IN-LIMIT`,
   `${CHAIN}-OUT-LIMIT`,
   ...STAGES.map((stage) => `${CHAIN}-DO-${stage}`),
+  ...STOPPING.map((stage) => `${CHAIN}-DO-IN-${stage}`),
   `${CHAIN}-PROXY`,
 ];
 
@@ -53,6 +55,10 @@ const stageOf = ({ effect }: SetSpec): Stage | undefined => {
   if (effect.dryRun) return 'DRY';
   return ({ drop: 'DROP', reject: 'REJECT', rate_limit: 'LIMIT' } as const)[effect.action];
 };
+
+/** Hits are charged to the policies on their sender, so only inbound sets go through a chain that counts them. */
+const endingOf = (set: SetSpec): string =>
+  `${CHAIN}-DO-${set.direction === 'in' && !set.effect.dryRun ? 'IN-' : ''}${stageOf(set)}`;
 
 /** ipset counts whole seconds, so the remaining time is rounded up. A timeout of 0 means that the element never expires. */
 const secondsLeft = (expiresMs: number, atMs: number): number =>
@@ -161,7 +167,7 @@ const limitOf = (set: SetSpec, match: string, side: 'src' | 'dst', meter: Meter)
     ` --hashlimit-htable-expire ${idleS(set) * MS_PER_S} --hashlimit-htable-max ${METERS_MAX}`;
   return [
     `${match} -j SET --add-set ${name} ${side} --exist --timeout ${idleS(set)}`,
-    `${match} -m set --match-set ${name} ${side} ${limit} -j ${CHAIN}-DO-${stageOf(set)}`,
+    `${match} -m set --match-set ${name} ${side} ${limit} -j ${endingOf(set)}`,
   ];
 };
 
@@ -191,7 +197,7 @@ const victimRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string
   const rules = [countFor(strangersOf(family), 'dst', victim)];
   if (set.shape === 'net' || set.shape === 'port' || set.shape === `p${UDP}`) {
     const match = set.shape === `p${UDP}` ? victim : `-p udp ${victim}`;
-    rules.push(`${match} ${unasked} -j ${CHAIN}-DO-${stageOf(set)}`);
+    rules.push(`${match} ${unasked} -j ${endingOf(set)}`);
   }
   rules.push(...limitOf(set, victim, 'src', 'victim'));
   if (!effect.dryRun) rules.push(`${victim} -j RETURN`);
@@ -213,7 +219,7 @@ const setRules = (set: SetSpec): readonly string[] => {
   if (set.effect.action === 'rate_limit') return ownRules(set);
   const [chain, side] =
     set.direction === 'in' ? (['IN', 'src'] as const) : (['OUT', 'dst'] as const);
-  return [`-A ${CHAIN}-${chain} ${matchOf(set, side)} -j ${CHAIN}-DO-${stageOf(set)}`];
+  return [`-A ${CHAIN}-${chain} ${matchOf(set, side)} -j ${endingOf(set)}`];
 };
 
 const hookRules = (
@@ -262,9 +268,10 @@ const rejectRules = (family: Family, sets: readonly SetSpec[]): readonly string[
 };
 
 const endings = (family: Family, sets: readonly SetSpec[]): readonly string[] => [
-  ...['DROP', 'REJECT', 'LIMIT'].map(
-    (stage) => `-A ${CHAIN}-DO-${stage} ${countFor(hitsOf(family), 'src', isClient(family))}`,
-  ),
+  ...STOPPING.flatMap((stage) => [
+    `-A ${CHAIN}-DO-IN-${stage} ${countFor(hitsOf(family), 'src', isClient(family))}`,
+    `-A ${CHAIN}-DO-IN-${stage} -j ${CHAIN}-DO-${stage}`,
+  ]),
   `-A ${CHAIN}-DO-DRY -j RETURN`,
   `-A ${CHAIN}-DO-DROP -j DROP`,
   ...rejectRules(family, sets),

@@ -5,7 +5,7 @@
  * of them, the attack is over. Pure.
  */
 
-import type { Family } from '../firewall-rules.ts';
+import type { Direction, Family } from '../firewall-rules.ts';
 import { ADDRESSES_MAX } from '../policy-effects.ts';
 import { CLIENT_MS, TALKER_MS } from '../regulars.ts';
 import type { Element } from '../set-elements.ts';
@@ -37,6 +37,13 @@ export const NOTING_TALKERS: readonly string[] = FAMILIES.map((family) => {
   const source = addressField(family, 'saddr');
   return `meta l4proto != tcp update @${talkersOf(family)} { ${source} }`;
 });
+
+/**
+ * The chain that stops the packets of a set. Hits are charged to the policies on their sender, so only inbound sets go through the chain
+ * that counts them.
+ */
+export const endingOf = (direction: Direction, stage: string): string =>
+  direction === 'in' ? `do_in_${stage}` : `do_${stage}`;
 
 /** Rules that count packets from known clients, for the chains that drop or reject packets. */
 export const COUNTING_HITS: readonly string[] = FAMILIES.map((family) => {

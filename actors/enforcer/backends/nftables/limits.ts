@@ -6,7 +6,7 @@
  */
 import { rateOf } from '../firewall-rules.ts';
 import type { SetSpec } from '../set-elements.ts';
-import { clientsOf, strangersOf } from './clients.ts';
+import { clientsOf, endingOf, strangersOf } from './clients.ts';
 import { addressField, addressType, kindOf, matchOf, OURS } from './table.ts';
 
 /** The maximum number of addresses that one limit tracks. Further addresses are not limited. */
@@ -45,7 +45,9 @@ export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly 
   // A policy that names several protocols has one allowance for all of them.
   const name = kindOf(set);
   const stage = effect.dryRun ? 'watch' : 'limit';
-  const end = effect.dryRun ? 'counter name dry_run return' : 'goto do_limit';
+  const end = effect.dryRun
+    ? 'counter name dry_run return'
+    : `goto ${endingOf(direction, 'limit')}`;
   const strangers = (side: 'saddr' | 'daddr'): string =>
     `update @${strangersOf(family)} { ${addressField(family, side)} counter }`;
   const own = direction === 'in' ? 'saddr' : 'daddr';

@@ -4,7 +4,14 @@ import { type Inspection, NO_PACKETS, PACKET_COUNTS } from '../backend.ts';
 import type { Direction } from '../firewall-rules.ts';
 import type { ProxyOptions } from '../proxy-options.ts';
 import { type Contents, exemptSetOf, type SetChange, type SetSpec } from '../set-elements.ts';
-import { COUNTING_HITS, clientSets, LEARNING, NOTING_TALKERS, rememberClients } from './clients.ts';
+import {
+  COUNTING_HITS,
+  clientSets,
+  endingOf,
+  LEARNING,
+  NOTING_TALKERS,
+  rememberClients,
+} from './clients.ts';
 import { limitRules } from './limits.ts';
 import { PROXY_CHAIN, proxyChains, proxyRules } from './syn-proxy.ts';
 import { addElements, matchOf, OURS, typeOf } from './table.ts';
@@ -26,7 +33,7 @@ const declare = (set: SetSpec): string =>
 
 const blockingRule = (set: SetSpec): string => {
   const stage = set.effect.dryRun ? 'dry' : set.effect.action;
-  const end = stage === 'dry' ? 'counter name dry_run' : `goto do_${stage}`;
+  const end = stage === 'dry' ? 'counter name dry_run' : `goto ${endingOf(set.direction, stage)}`;
   const side = set.direction === 'in' ? 'saddr' : 'daddr';
   return `add rule ${OURS} ${set.direction}_${stage} ${matchOf(set, side)} ${end}`;
 };
@@ -104,10 +111,14 @@ const skeleton = ({ failsafe, packets, proxyOptions }: TableParts): string[] => 
     ),
     ...clientSets(),
     ...(proxyOptions === undefined ? [] : proxyChains()),
-    ...['do_drop', 'do_reject', 'do_limit', ...chains].map((name) => `add chain ${OURS} ${name}`),
-    ...['do_drop', 'do_reject', 'do_limit'].flatMap((name) =>
-      COUNTING_HITS.map((rule) => `add rule ${OURS} ${name} ${rule}`),
-    ),
+    ...chains.map((name) => `add chain ${OURS} ${name}`),
+    ...['drop', 'reject', 'limit'].flatMap((stage) => [
+      `add chain ${OURS} do_${stage}`,
+      `add chain ${OURS} do_in_${stage}`,
+      ...[...COUNTING_HITS, `goto do_${stage}`].map(
+        (rule) => `add rule ${OURS} do_in_${stage} ${rule}`,
+      ),
+    ]),
     `add rule ${OURS} do_drop counter name dropped drop`,
     `add rule ${OURS} do_limit counter name limited drop`,
     `add rule ${OURS} do_reject counter name rejected`,

@@ -1,0 +1,58 @@
+/** What the firewall counts decides whether a policy is withdrawn or released, so it must be neither wrong nor lost. */
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { KNOWN_BEFORE_MS } from '#actors/enforcer/backends/policy-effects.ts';
+import { arrivals, attackers, CLIENT, type Scene, scene } from '#test/kit/machine/namespaces.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
+import { bring, entryOf, hasIptables, KINDS } from './backends.ts';
+
+const PORT = 8080;
+const SENT = 5;
+const [BLOCKED, LIMITED, OTHER] = [attackers(4, 1), attackers(4, 2), attackers(4, 3)];
+const criteria = { attempts_per_window: 1, window_s: 3600 };
+
+describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset and ping)', () => {
+  let world: Scene;
+  beforeAll(async () => {
+    world = await scene([PORT], { gateway: true });
+  });
+  afterAll(() => world?.remove());
+  const send = (to: string): Promise<number> =>
+    arrivals(world.client!, world.attacker, { from: CLIENT, to, port: PORT }, SENT);
+
+  test.each(KINDS)(
+    'with $name, what a gateway stops for its destination does not count against a limit on its sender',
+    async ({ backend: backendIn }) => {
+      const backend = backendIn(world.gateway!);
+      await backend.restore([], Date.now());
+      const tcp = { from: CLIENT, to: OTHER, port: PORT, timeoutMs: PATIENCE_MS };
+      expect(await world.client!.ask({ op: 'tcp', ...tcp })).toBe('open');
+      await backend.inspect(Date.now());
+      const target = { ips: [CLIENT], direction: 'ingress' as const };
+      // Only the packets to `OTHER` exceed this limit.
+      const budget = { ...criteria, attempts_per_window: SENT };
+      const limit = {
+        ...entryOf({ action: 'rate_limit', target, criteria: budget }),
+        committedMs: Date.now() + KNOWN_BEFORE_MS,
+      };
+      await bring(
+        backend,
+        limit,
+        entryOf({ target: { ips: [BLOCKED], direction: 'egress' } }),
+        entryOf({
+          action: 'rate_limit',
+          criteria,
+          target: { ips: [LIMITED], direction: 'egress' },
+        }),
+      );
+      await send(BLOCKED);
+      await send(LIMITED);
+      await send(OTHER);
+      const found = await vi.waitUntil(async () => {
+        const seen = await backend.inspect(Date.now());
+        return seen.ok && seen.value.packets.rate_limit >= 2 * SENT - 1 && seen.value;
+      }, PATIENCE_MS);
+      await backend.clear();
+      expect(found.effects.get(limit.id)).toMatchObject({ collateralPackets: SENT });
+    },
+  );
+});
