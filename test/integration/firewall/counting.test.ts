@@ -55,4 +55,18 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
       expect(found.effects.get(limit.id)).toMatchObject({ collateralPackets: SENT });
     },
   );
+
+  test('with nftables, a network that is blocked inside another refills no budget of a limit', async () => {
+    const backend = KINDS[0]!.backend(world.gateway!);
+    const blockOf = (cidr: string, ttlMs: number) => entryOf({ target: { cidrs: [cidr] }, ttlMs });
+    const limit = entryOf({ action: 'rate_limit', criteria, target: { ips: [CLIENT] } });
+    await backend.restore([limit, blockOf('192.0.2.0/24', 600_000)], Date.now());
+    await send(OTHER);
+    const inner = blockOf('192.0.2.64/26', 1_200_000);
+    await bring(backend, inner);
+    await backend.change([], [inner.id], Date.now());
+    const arrived = await send(OTHER);
+    await backend.clear();
+    expect(arrived).toBe(0);
+  });
 });

@@ -136,13 +136,17 @@ export const counterOf = (name: (typeof PACKET_COUNTS)[number]): string =>
 /**
  * Changes elements of the present table. The kernel cannot change the timeout of an element, nor delete one that expired a moment
  * ago. So an old element is first added, which does nothing if it is there, then deleted, then added with its new timeout.
+ *
+ * A range that others replace is only deleted, because nft refuses to add overlapping ranges in one script, even with a deletion in
+ * between. If that range has just expired, the script fails and the table is written anew.
  */
 export const changeScript = (changes: readonly SetChange[], atMs: number): string =>
   changes
     .flatMap(({ set, gone, fresh }) => {
       const old = gone.map((key) => ({ key, expiresMs: atMs + MS_PER_S }));
+      const mayOverlap = set.ranged && fresh.length > 0;
       return [
-        ...(gone.length === 0 ? [] : [addElements(set.name, old, atMs)]),
+        ...(gone.length === 0 || mayOverlap ? [] : [addElements(set.name, old, atMs)]),
         ...(gone.length === 0 ? [] : [`delete element ${OURS} ${set.name} { ${gone.join(', ')} }`]),
         ...(fresh.length === 0 ? [] : [addElements(set.name, fresh, atMs)]),
       ];
