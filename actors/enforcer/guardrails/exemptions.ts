@@ -2,6 +2,7 @@
 import { defaultNeverBlock, type Genesis } from '#proto/genesis.ts';
 import { type Cidr, formatCidr } from '#proto/ip.ts';
 import { guardrailLimits } from '#proto/policy.ts';
+import { withTranslated } from './never-block.ts';
 
 /**
  * Returns the networks that an operator has listed, in the genesis or for this agent. The defaults of every genesis are left out,
@@ -15,5 +16,5 @@ export const exemptNetworks = (
     guardrailLimits(parameters, texts).neverBlock;
   const usual = new Set(networksOf(defaultNeverBlock).map(formatCidr));
   const added = networksOf(neverBlock).filter((network) => !usual.has(formatCidr(network)));
-  return [...added, ...networksOf(ofAgent)];
+  return withTranslated([...added, ...networksOf(ofAgent)]);
 };
