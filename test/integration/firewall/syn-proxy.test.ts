@@ -74,5 +74,16 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
       await flood();
       expect(halfOpen()).toBeGreaterThan(200);
     });
+
+    test('a limit does not seem idle under a flood of ACKs, which end at the proxy', async () => {
+      const target = { ips: [VICTIM[4]], protocols: ['tcp'], direction: 'ingress' as const };
+      const limit = entryOf({ action: 'rate_limit', target });
+      await backend.restore([limit], Date.now());
+      await scene.attacker.ask({
+        ...{ op: 'forge', kind: 'ack', port: WEB_PORT, perS: 1000, to: VICTIM[4], ms: 200 },
+      });
+      const seen = await backend.inspect(Date.now());
+      expect(seen.ok && seen.value.effects.get(limit.id)?.strangersPerS).toBeGreaterThan(0);
+    });
   });
 }

@@ -11,8 +11,8 @@
  */
 import type { Family } from '../firewall-rules.ts';
 import { type ProxyOptions, SEGMENT_BYTES } from '../proxy-options.ts';
-import type { SetSpec } from '../set-elements.ts';
-import { isStranger } from './clients.ts';
+import { exemptSetOf, type SetSpec } from '../set-elements.ts';
+import { countFor, isStranger, strangersOf } from './clients.ts';
 
 const IS_SYN = '-p tcp --tcp-flags FIN,SYN,RST,ACK SYN';
 const IS_ACK = '-p tcp --tcp-flags SYN,RST,ACK ACK';
@@ -43,12 +43,18 @@ export const proxyRules = (
   if (proxied.length === 0) return [];
   // ACKs from known clients are matched too: another connection may have made the client known since its SYN was answered.
   const packets = answersSyns ? [IS_ACK, `${IS_SYN} ${isStranger(family)}`] : [IS_ACK];
+  const exempt = exemptSetOf(sets, family);
+  const others = exempt === undefined ? '' : ` -m set ! --match-set ${exempt.name} src`;
   return [
     // The proxy cannot carry a connection whose destination is translated, or one that is not tracked.
     `-A ${chain} -m conntrack --ctstate DNAT,UNTRACKED -j RETURN`,
     ...proxied.flatMap(({ name, shape }) => {
       const match = `-m set --match-set ${name} ${shape === 'port' ? 'dst,dst' : 'dst'}`;
-      return packets.map((one) => `-A ${chain} ${one} ${match} ${target(family, options)}`);
+      const rules = packets.map((one) => `${one} ${match} ${target(family, options)}`);
+      // The proxy drops an ACK without a cookie before it meets the limit, which would then seem idle during a flood of them.
+      const isAttack = `${IS_ACK} ${match} ${isStranger(family)}${others}`;
+      if (!answersSyns) rules.unshift(countFor(strangersOf(family), 'dst', isAttack));
+      return rules.map((rule) => `-A ${chain} ${rule}`);
     }),
   ];
 };

@@ -25,6 +25,10 @@ export const clientSets = (): readonly string[] =>
     ),
   );
 
+/** Counts a packet for the limited address, which is on this side of it. */
+export const countStranger = (family: Family, side: 'saddr' | 'daddr'): string =>
+  `update @${strangersOf(family)} { ${addressField(family, side)} counter }`;
+
 /** A connection is assured when both sides have answered each other. */
 export const LEARNING: readonly string[] = FAMILIES.map((family) => {
   const source = addressField(family, 'saddr');

@@ -6,7 +6,7 @@
  */
 import { rateOf } from '../firewall-rules.ts';
 import type { SetSpec } from '../set-elements.ts';
-import { clientsOf, endingOf, strangersOf } from './clients.ts';
+import { clientsOf, countStranger, endingOf } from './clients.ts';
 import { addressField, addressType, kindOf, matchOf, OURS } from './table.ts';
 
 /** The maximum number of addresses that one limit tracks. Further addresses are not limited. */
@@ -48,12 +48,10 @@ export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly 
   const end = effect.dryRun
     ? 'counter name dry_run return'
     : `goto ${endingOf(direction, 'limit')}`;
-  const strangers = (side: 'saddr' | 'daddr'): string =>
-    `update @${strangersOf(family)} { ${addressField(family, side)} counter }`;
   const own = direction === 'in' ? 'saddr' : 'daddr';
   const rules = [
     `add chain ${OURS} ${name}_own`,
-    `add rule ${OURS} ${name}_own ${strangers(own)}`,
+    `add rule ${OURS} ${name}_own ${countStranger(family, own)}`,
     ...meterRules(set, { name: `m_${name}_own`, side: own }, `${name}_own`, end),
     // This rule goes to the top, because the limit on a victim accepts what it does not drop.
     `insert rule ${OURS} ${direction}_${stage} ${matchOf(set, own)} jump ${name}_own`,
@@ -67,7 +65,7 @@ export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly 
       ? []
       : [`add rule ${OURS} ${name}_victim ${matchOf(exempt, 'saddr')} ${pass}`]),
     `add rule ${OURS} ${name}_victim ${addressField(family, 'saddr')} @${clientsOf(family)} return`,
-    `add rule ${OURS} ${name}_victim ${strangers('daddr')}`,
+    `add rule ${OURS} ${name}_victim ${countStranger(family, 'daddr')}`,
     unaskedAnswers(`${name}_victim`, end),
     ...meterRules(set, { name: `m_${name}_victim`, side: 'saddr' }, `${name}_victim`, end),
     ...(effect.dryRun ? [] : [`add rule ${OURS} ${name}_victim accept`]),
