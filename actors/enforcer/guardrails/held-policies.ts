@@ -1,7 +1,14 @@
 /** Policies that exceed the limits of this agent. They are held until a person approves them or their time is over. */
 
 import { HOST_UNSEEN } from '#proto/ack-codes.ts';
-import { allHeld, allowances, type Entry, type Registry, viewOf } from '../policies/registry.ts';
+import {
+  allHeld,
+  allowances,
+  codedReason,
+  type Entry,
+  type Registry,
+  viewOf,
+} from '../policies/registry.ts';
 import type { Refusal } from '../proof/verification.ts';
 import type { Fx, Self, State } from '../state.ts';
 import { type Admission, admissionOf } from './admission.ts';
@@ -11,7 +18,7 @@ import { type Cap, prohibitionOf } from './verdict.ts';
 /** Marks a policy as held instead of enforcing it, and emits a notice that tells the operator what to do. */
 export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
   entry.status = 'held';
-  entry.reason = `${why.code}: ${why.reason}`;
+  entry.reason = codedReason(why);
   if (state.registry.entries.has(entry.id)) state.activeTotals = undefined;
   state.registry.entries.set(entry.id, entry);
   const targets = viewOf(entry).targets.join(', ');
@@ -49,7 +56,7 @@ export const approved = (
     const why = prohibitionOf(entry, state.agentRules!, state.host, allowed);
     if (why !== undefined) {
       // A policy that only waits for the host survey stays held, and is judged again after the survey.
-      entry.reason = `${why.code}: ${why.reason}`;
+      entry.reason = codedReason(why);
       if (why.code !== HOST_UNSEEN) Object.assign(entry, { status: 'removed', endedAtMs: atMs });
       held.push(entry);
       refused.push({ policyId: entry.id, ...why, ruleHash: entry.ruleHash });

@@ -27,6 +27,7 @@ import type { ActiveTotals, Fx, Self, State, Verifications } from '../state.ts';
 import { endProhibited } from './outcomes.ts';
 import {
   allowances,
+  codedReason,
   countActive,
   desired,
   desiredRules,
@@ -188,7 +189,7 @@ export const judgeHeldForHost = (state: State, fx: Fx, atMs: number): void => {
   const refusals = new Map(batch.refused.map((one) => [one.policyId, one]));
   for (const entry of waiting.filter(({ id }) => !entries.has(id))) {
     const why = refusals.get(entry.id);
-    if (why !== undefined) entry.reason = `${why.code}: ${why.reason}`;
+    if (why !== undefined) entry.reason = codedReason(why);
     Object.assign(entry, { status: 'removed', endedAtMs: atMs });
     entries.set(entry.id, entry);
     batch.held.push(entry);

@@ -14,6 +14,7 @@ import {
   allDesired,
   allHeld,
   allowances,
+  codedReason,
   desired,
   type Entry,
   isLeaving,
@@ -301,7 +302,7 @@ export const endProhibited = (
     // A held policy is checked again when it is approved, but an allowance may be over by then.
     if (entry.status === 'held' && why.code !== 'allowed' && why !== EARLIER_CHAIN) continue;
     entry.status = 'removed';
-    entry.reason = `${why.code}: ${why.reason}`;
+    entry.reason = codedReason(why);
     entry.endedAtMs = atMs;
     remove.push(entry);
     refused.push({ policyId: entry.id, ...why, ruleHash: entry.ruleHash });

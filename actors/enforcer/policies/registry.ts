@@ -41,6 +41,10 @@ export type Entry = CommittedPolicy & {
   isReleased?: boolean;
 };
 
+/** The `reason` of a policy that is held or refused. The code comes first, because readers recognize the cause by it. */
+export const codedReason = (why: { readonly code: string; readonly reason: string }): string =>
+  `${why.code}: ${why.reason}`;
+
 /** The rule as the backend should enforce it: a released limit only counts. */
 export const ruleInForce = ({
   rule,
