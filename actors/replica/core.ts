@@ -27,6 +27,7 @@ import { selectForSync, syncReplyOf } from './machine/sync-reply.ts';
 import type { Commands, Fx, Self, State, Status } from './messages.ts';
 import { STANDINGS } from './notes.ts';
 import { checkClock } from './own-clock.ts';
+import { checkSilences, heardBeat } from './silences.ts';
 
 const HEAD_RETRY_MS = 100;
 
@@ -250,6 +251,7 @@ const heard = (state: State, { from, message }: Heard, fx: Fx, atMs: number): vo
   }
   // A peer on an earlier chain with the same name and keys has certificates that verify here, and that would end this membership.
   if (state.ceremony?.refused.has(from)) return;
+  if (message.kind === 'heartbeat') heardBeat(state, from, fx);
   tell(state, { kind: 'message', from, message }, fx, atMs);
 };
 
@@ -310,7 +312,10 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       return persisted(state, message.seq, fx, atMs);
     case 'timer':
       checkClock(state, fx, atMs);
-      if (message.id === 'heartbeat') checkCatchingUp(state, fx);
+      if (message.id === 'heartbeat') {
+        checkCatchingUp(state, fx);
+        checkSilences(state, fx);
+      }
       return tell(state, { kind: 'timer', id: message.id, view: message.view }, fx, atMs);
     case 'pending':
       state.pending = { count: message.count, latestMs: message.latestMs };
@@ -364,6 +369,7 @@ export const createCore = (crypto: Crypto): Core<ReplicaConfig, State, Self, Com
     serving: new Set(),
     joined: false,
     isClockBehind: false,
+    beatsSince: new Map(),
     proposed: new Map(),
     pending: { count: 0, latestMs: 0 },
   }),

@@ -42,7 +42,7 @@ const noteStanding = (standing: Standing, fx: Fx): void => {
 };
 
 /** Operators know a validator by its name, which is what `status` and the topology show. */
-const peerFields = ({ opened }: State, peer: HashHex): LogFields => ({
+export const peerFields = ({ opened }: State, peer: HashHex): LogFields => ({
   validator: validatorOf(opened!.committee, peer)?.name ?? '',
   peer,
 });
@@ -78,9 +78,8 @@ export const noteEffect = (state: State, note: Note, fx: Fx, atMs: number): void
     case 'standing':
       return noteStanding(note.standing, fx);
     case 'suspected':
-      return fx.log('warn', 'a peer is silent', peerFields(state, note.peer));
     case 'heard-again':
-      return fx.log('info', 'a peer responds again', peerFields(state, note.peer));
+      return; // These follow the time of day, so silences.ts writes the log instead.
     case 'rejected':
       fx.emit('messages_rejected', 1);
       return fx.log('warn', 'a peer sent a message that fails verification', {

@@ -8,19 +8,19 @@ import { createCore } from '#actors/replica/core.ts';
 import { encodeRecord } from '#actors/replica/machine/record.ts';
 import { RULES } from '#actors/replica/machine/rules.ts';
 import { verifySyncReply } from '#actors/replica/machine/sync-reply.ts';
-import type { Commands, Opened, Self } from '#actors/replica/messages.ts';
+import type { Commands, Self } from '#actors/replica/messages.ts';
 import { noteEffect } from '#actors/replica/notes.ts';
 import { openReplicaStore } from '#actors/replica/store.ts';
 import { type AnchorProof, decodeAnchor, encodeAnchor } from '#proto/consensus/anchor.ts';
 import { encodeBlock } from '#proto/consensus/block.ts';
 import { encodeCommitted, encodeCommittedList } from '#proto/consensus/committed.ts';
-import type { GenesisCertificate } from '#proto/consensus/genesis-ready.ts';
 import { encodeHeader } from '#proto/consensus/header.ts';
 import { decodeMessage, type Message } from '#proto/consensus/messages.ts';
 import type { Actor } from '#runtime/actor.ts';
 import { decodeValue, encodeValue } from '#runtime/flight/encode.ts';
 import { functionAt, functionNames } from '#runtime/flight/functions.ts';
 import { recorder } from '#runtime/recorder.ts';
+import { opened } from '#test/kit/actors/replica-opened.ts';
 import { safetyRecordOf } from '#test/kit/machine/disk-writers.ts';
 import { simulatedCrypto as crypto } from '#test/kit/simulator/signatures.ts';
 import {
@@ -28,7 +28,6 @@ import {
   committee,
   genesis,
   genesisCertificateBy,
-  genesisClaim,
   genesisHash,
   idOfKey,
   incarnationBy,
@@ -44,19 +43,6 @@ const [a, b, c] = ordered as [
   (typeof ordered)[number],
   (typeof ordered)[number],
 ];
-const opened = (certificate: GenesisCertificate | null): { kind: 'opened' } & Opened => ({
-  kind: 'opened',
-  id: idOfKey(a),
-  sign: a.sign,
-  committee,
-  genesis,
-  configHash: genesisClaim.configHash,
-  certificate,
-  acceptanceSkewMs: 5000,
-  blockTxMax: 500,
-  blockBytesMax: 1 << 20,
-  ...{ durable: null, blocks: [], nonce: NONCE, incarnations: [] },
-});
 
 const head = { hash: genesisHash, header: genesis };
 const decodedAnchor = (bytes: Uint8Array): AnchorProof => {
@@ -373,9 +359,7 @@ test('what is logged of a peer has its name beside its id', () => {
   tell(opened(genesisCertificateBy([a, b, c])));
   const { id: peer, name } = committee.validators[1]!;
   const fx = recorder<Self, Commands>(true);
-  noteEffect(state, { name: 'suspected', peer }, fx, 0);
-  noteEffect(state, { name: 'heard-again', peer }, fx, 0);
   noteEffect(state, { name: 'rejected', from: peer, reason: 'bad-signature' }, fx, 0);
   const logged = fx.take().filter(({ effect }) => effect === 'log');
-  expect(logged).toMatchObject(Array(3).fill({ fields: { peer, validator: name } }));
+  expect(logged).toMatchObject([{ fields: { peer, validator: name } }]);
 });
