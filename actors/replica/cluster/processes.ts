@@ -103,7 +103,7 @@ const end = async (child: ChildProcess): Promise<void> => {
 };
 
 /**
- * `isReady` is called when a process exits. One that never became ready is not restarted, because it would fail again. Neither is one
+ * `isReady` is called when a process fails. One that never became ready is not restarted, because it would fail again. Neither is one
  * that has ended with its source, which `onFinished` is told.
  */
 export const startProcesses = (
@@ -139,7 +139,9 @@ export const startProcesses = (
         return say(name, FINISHED);
       }
       const how = child.signalCode ?? `code ${child.exitCode}`;
-      if (!isReady(name)) return fail(`${name} ended with ${how} before it was ready`);
+      // Code 0 means that it was told to stop, as `cluster restart` does, and not that it cannot start.
+      const cannotStart = child.exitCode !== 0 && !isReady(name);
+      if (cannotStart) return fail(`${name} ended with ${how} before it was ready`);
       if (performance.now() - startedMs > STEADY_MS) pauseMs = AGAIN_FIRST_MS;
       say(name, `ended with ${how}; it is started again in ${pauseMs / 1000} s`);
       await pause(pauseMs, wake.signal);

@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import path from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { memberNames, VALIDATORS } from '#actors/replica/cluster/plan.ts';
+import { startProcesses } from '#actors/replica/cluster/processes.ts';
 import { apiSocket } from '#runtime/control/api-socket.ts';
 import { controlPath } from '#runtime/control/control.ts';
 import { serveCalls } from '#runtime/control/local-calls.ts';
@@ -97,3 +98,24 @@ test('a detector that reaches the end of its source during its restart is not wa
   const out = 'detector | has ended with its source\n';
   expect(await restart('detector')).toEqual({ code: 0, out, err: '' });
 });
+
+test.each([
+  ['/bin/true', 'v1 | ended with code 0; it is started again in 1 s'],
+  ['/bin/false', 'v1 ended with code 1 before it was ready'],
+])(
+  'a process that was never ready ends the cluster only if it fails: %s',
+  async (program, text) => {
+    const { execPath } = process;
+    process.execPath = program;
+    onTestFinished(() => void Object.assign(process, { execPath }));
+    const said = Promise.withResolvers<string>();
+    const processes = startProcesses(
+      [{ name: 'v1', topology: 'validator', dataDir: '/nowhere', apiPort: 0, args: [] }],
+      (name, line) => said.resolve(`${name} | ${line}`),
+      () => false,
+      () => {},
+    );
+    onTestFinished(processes.stop);
+    expect(await Promise.race([said.promise, processes.failed])).toBe(text);
+  },
+);
