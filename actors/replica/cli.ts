@@ -125,7 +125,12 @@ Prints the configuration hash (SHA-256) that every node pins as genesis.sha256.`
     const parsed = readArguments(args, GENESIS_OPTIONS, [], 1);
     if (!parsed.ok) return usageFault(io, genesis, parsed.error);
     const { options, positionals } = parsed.value;
-    if (positionals[0] !== undefined) return showGenesis(io, positionals[0]);
+    const [file] = positionals;
+    if (file !== undefined) {
+      if (Object.keys(options).length === 0) return showGenesis(io, file);
+      const remedy = 'each key needs its own --validator or --producer, and a new file needs --out';
+      return usageFault(io, genesis, `${file} follows no option: ${remedy}`);
+    }
     const { chain, out } = options;
     if (chain === undefined || out === undefined) {
       return usageFault(io, genesis, 'give a file to show, or --chain, --validator and --out');

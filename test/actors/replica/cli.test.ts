@@ -184,3 +184,11 @@ test('a genesis that is not the pinned one, not there, or of another key is refu
     error: expect.stringContaining('missing'),
   });
 });
+
+test('genesis does not show an old file when it is asked to make a new one', async () => {
+  const file = join(freshFolder(), 'genesis.json');
+  writeFileSync(file, encodeGenesis(testGenesis()));
+  const validator = `v1=${hex(keys.v1.publicKey)}`;
+  const ran = await run('genesis', [file, '--chain', 'next', '--validator', validator]);
+  expect(ran).toEqual({ code: 2, out: '', err: expect.stringContaining('--out') });
+});
