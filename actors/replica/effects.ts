@@ -11,7 +11,7 @@ import { executor } from '../executor/protocol.ts';
 import { ingest } from '../ingest/protocol.ts';
 import type { BuildRequest, Effect, IdentifiedBlock, Seq } from './machine/events.ts';
 import type { Fx, State } from './messages.ts';
-import { noteEffect } from './notes.ts';
+import { noteEffect, validatorName } from './notes.ts';
 
 export const EXECUTE_DEADLINE_MS = 10_000;
 export const NEIGHBOUR_DEADLINE_MS = 2000;
@@ -138,6 +138,7 @@ export const carryOut = (state: State, effect: Effect, fx: Fx, atMs: number): vo
     case 'evidence': {
       const tx = { kind: 'misbehaviour', bytes: encodeEvidence(effect.evidence) } as const;
       fx.log('warn', 'proof of misbehaviour', {
+        validator: validatorName(state, effect.offender),
         offender: effect.offender,
         of: effect.evidence.kind,
       });

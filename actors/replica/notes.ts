@@ -42,8 +42,11 @@ const noteStanding = (standing: Standing, fx: Fx): void => {
 };
 
 /** Operators know a validator by its name, which is what `status` and the topology show. */
-export const peerFields = ({ opened }: State, peer: HashHex): LogFields => ({
-  validator: validatorOf(opened!.committee, peer)?.name ?? '',
+export const validatorName = ({ opened }: State, id: HashHex): string =>
+  validatorOf(opened!.committee, id)?.name ?? '';
+
+export const peerFields = (state: State, peer: HashHex): LogFields => ({
+  validator: validatorName(state, peer),
   peer,
 });
 

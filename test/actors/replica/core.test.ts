@@ -5,6 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from 'vitest';
 import { config } from '#actors/replica/config.ts';
 import { createCore } from '#actors/replica/core.ts';
+import { carryOut } from '#actors/replica/effects.ts';
 import { encodeRecord } from '#actors/replica/machine/record.ts';
 import { RULES } from '#actors/replica/machine/rules.ts';
 import { verifySyncReply } from '#actors/replica/machine/sync-reply.ts';
@@ -35,6 +36,7 @@ import {
   qcBy,
   readyBy,
   trust,
+  voteBy,
 } from '#test/kit/simulator/signed.ts';
 import { confirmationBy, NONCE } from '#test/kit/simulator/solo.ts';
 
@@ -360,6 +362,12 @@ test('what is logged of a peer has its name beside its id', () => {
   const { id: peer, name } = committee.validators[1]!;
   const fx = recorder<Self, Commands>(true);
   noteEffect(state, { name: 'rejected', from: peer, reason: 'bad-signature' }, fx, 0);
+  const voteAt = (timeMs: number) => voteBy(b, blockOn(genesis, [], { timeMs }).header);
+  const evidence = { kind: 'double-vote', first: voteAt(1), second: voteAt(2) } as const;
+  carryOut(state, { kind: 'evidence', offender: peer, evidence }, fx, 0);
   const logged = fx.take().filter(({ effect }) => effect === 'log');
-  expect(logged).toMatchObject([{ fields: { peer, validator: name } }]);
+  expect(logged).toMatchObject([
+    { fields: { peer, validator: name } },
+    { fields: { offender: peer, validator: name } },
+  ]);
 });
