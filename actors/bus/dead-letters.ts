@@ -2,7 +2,7 @@
 import { crypto } from '#native/crypto.ts';
 import { hex } from '#proto/bytes.ts';
 import { DLQ_HEADERS, TOPICS } from '#proto/wire/topics.ts';
-import type { Bus, Publish, PublishOutcome } from '#runtime/bus/driver.ts';
+import { type Bus, LOOKING_GROUP, type Publish, type PublishOutcome } from '#runtime/bus/driver.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 
 export type DeadLetter = {
@@ -32,8 +32,6 @@ const DONE_HEADER = 'replayed-as';
 /** The SHA-256 of the replayed bytes. A marker of an older release lacks it, and covers every message from its position. */
 const DONE_HASH_HEADER = 'replayed-sha256';
 
-/** This consumer group never commits, so reading dead letters moves no offset. */
-const GROUP = 'dlq-reader';
 const PAGE_RECORDS = 512;
 const OWN: readonly string[] = Object.values(DLQ_HEADERS);
 
@@ -81,12 +79,12 @@ const patiently = async <T>(ask: () => Promise<T | undefined>): Promise<T> => {
 
 /** Yields the records of the dead-letter topic up to its current end offsets, one page at a time. */
 async function* pagesOf(bus: Bus, topic: string): AsyncGenerator<readonly BusRecord[]> {
-  const { ends } = await patiently(() => bus.ends(topic, GROUP));
+  const { ends } = await patiently(() => bus.ends(topic, LOOKING_GROUP));
   let positions: readonly number[] = [];
   for (;;) {
     const from = positions;
     const page = await patiently(async () => {
-      const found = await bus.fetch(topic, GROUP, from, PAGE_RECORDS);
+      const found = await bus.fetch(topic, LOOKING_GROUP, from, PAGE_RECORDS);
       return found.outcome === 'ok' ? found : undefined;
     });
     yield page.records;

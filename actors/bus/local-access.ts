@@ -3,7 +3,7 @@
  * so commands call it through a socket in the data folder that only its owner can open.
  */
 import { join } from 'node:path';
-import type { Bus, FetchOutcome } from '#runtime/bus/driver.ts';
+import { type Bus, type FetchOutcome, LOOKING_GROUP } from '#runtime/bus/driver.ts';
 import { connectCalls, serveCalls } from '#runtime/control/local-calls.ts';
 import type { OwnerSocket } from '#runtime/control/owner-socket.ts';
 
@@ -28,8 +28,9 @@ export const serveBus = (
       }
       return outcomes;
     },
-    fetch: (topic, group, positions, recordsMax) =>
-      driver.fetch(topic, group, positions, Math.min(recordsMax, RECORDS_MAX)),
+    // A command cannot commit, so records that were kept for its own group would be kept until the node stops.
+    fetch: (topic, _group, positions, recordsMax) =>
+      driver.fetch(topic, LOOKING_GROUP, positions, Math.min(recordsMax, RECORDS_MAX)),
     ends: (topic, group) => driver.ends(topic, group),
   };
   return serveCalls(busSocket(dataDir), calls);

@@ -35,6 +35,12 @@ export type RecordAt =
 /** A fetch stops after the record that brings it to this size. */
 export const FETCH_BYTES_MAX = 4 << 20;
 
+/**
+ * The group of a command that only looks at a topic. It never commits, so the embedded bus keeps no records for it. The name may be in
+ * the access lists of a broker.
+ */
+export const LOOKING_GROUP = 'dlq-reader';
+
 export type Bus = {
   /** Appends a batch. Resolves when it is durable, with one outcome for each message, in order. */
   publish(batch: readonly Publish[]): Promise<readonly PublishOutcome[]>;

@@ -16,6 +16,7 @@ import {
   type Driver,
   FETCH_BYTES_MAX,
   type FetchOutcome,
+  LOOKING_GROUP,
   type Publish,
   type PublishOutcome,
   partitionOf,
@@ -230,7 +231,8 @@ const fetch = (
   const { partitions } = book.settings;
   book.present.add(group);
   const fromMark = positions.length === 0;
-  if (fromMark || positions.includes(BEGINNING)) book.begun.set(topic, group);
+  const begins = fromMark || positions.includes(BEGINNING);
+  if (begins && group !== LOOKING_GROUP) book.begun.set(topic, group);
   const after = fromMark
     ? committed(book, topic, group)
     : startsOf(positions, partitions).map((from, part) => (isThere(from, ends[part]!) ? from : 0));

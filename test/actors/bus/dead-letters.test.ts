@@ -1,12 +1,15 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { config } from '#actors/bus/config.ts';
 import { letterOf, readLetters, replay } from '#actors/bus/dead-letters.ts';
 import { EMBEDDED_FILE, openDriver } from '#actors/bus/drivers.ts';
 import { lagGauges } from '#actors/bus/lag.ts';
+import { connectBus, serveBus } from '#actors/bus/local-access.ts';
+import { recordsOf } from '#actors/enforcer/decisions/active-policies.ts';
 import { DLQ_HEADERS, TOPICS } from '#proto/wire/topics.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
+import { openEmbedded } from '#runtime/bus/embedded.ts';
 import { main } from '#runtime/cli/dispatch.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
@@ -211,6 +214,38 @@ test('a replay goes in parts that a bus can take, and again where it was away fo
   away = Number.POSITIVE_INFINITY;
   const refused = await replay({ publish } as Bus, names, letters);
   expect(refused.map(({ outcome }) => outcome.outcome)).toEqual(letters.map(() => 'unavailable'));
+});
+
+/** Nobody consumes dead letters, so their topic is full from some day on. */
+const withFullTopic = async () => {
+  const { path: dataDir, remove } = temporaryFolder();
+  const bus = openEmbedded({
+    ...{ file: path.join(dataDir, EMBEDDED_FILE), topics: Object.values(TOPICS), partitions: 1 },
+    ...{ recordBytesMax: 1024, topicBytesMax: 4096, now: () => 0 },
+    ...{ failed: () => undefined, recovered: () => undefined },
+  });
+  onTestFinished(() => bus.close().finally(remove));
+  await bus.publish(Array.from({ length: 100 }, (_, offset) => letter('timestamp', offset, '.')));
+  return { bus, dataDir };
+};
+
+test('letters that were replayed from a full topic are gone from the list', async () => {
+  const { bus } = await withFullTopic();
+  const newest = () => readLetters(bus, (topic) => topic, {}, 2);
+  await replay(bus, (topic) => topic, await newest());
+  expect((await newest()).map(({ offset }) => offset)).toEqual([96, 97]);
+});
+
+test('a full topic takes dead letters after a command has read it from the running node', async () => {
+  const { bus, dataDir } = await withFullTopic();
+  const socket = await serveBus(dataDir, bus, () => undefined);
+  const command = await connectBus(dataDir);
+  await Array.fromAsync(recordsOf(command, TOPICS.dlq));
+  await command.close();
+  await socket.close();
+  expect(await bus.publish([letter('timestamp', 100, 'late'.repeat(100))])).toMatchObject([
+    { outcome: 'ok' },
+  ]);
 });
 
 test('what is not clear is refused: nothing chosen, a strange id, an unknown action or topic', async () => {
