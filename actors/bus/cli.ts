@@ -12,6 +12,7 @@ import { commandBus } from './command-access.ts';
 import { type BusConfig, config } from './config.ts';
 import {
   type DeadLetter,
+  isTruncated,
   oncePerMessage,
   type Replayed,
   readLetters,
@@ -152,12 +153,17 @@ const act = async (io: CliIo, bus: Bus, settings: BusConfig, request: Request): 
   if (action === 'list') list(io, letters);
   else if (action === 'show') show(io, letters);
   else {
-    const chosen = oncePerMessage(letters);
+    const messages = oncePerMessage(letters);
+    const chosen = messages.filter((letter) => !isTruncated(letter));
+    const lost = messages
+      .filter(isTruncated)
+      .map((letter): Replayed => ({ letter, outcome: { outcome: 'truncated' } }));
     const dry = chosen.map((letter): Replayed => {
       const { partition, offset } = letter;
       return { letter, outcome: { outcome: 'ok', partition, offset } };
     });
-    return replayed(io, dryRun ? dry : await replay(bus, names, chosen), dryRun);
+    const results = dryRun ? dry : await replay(bus, names, chosen);
+    return replayed(io, [...results, ...lost], dryRun);
   }
   return EXIT.ok;
 };

@@ -144,7 +144,13 @@ export const oncePerMessage = (letters: readonly DeadLetter[]): readonly DeadLet
   ...new Map(letters.map((one) => [originOf(one), one])).values(),
 ];
 
-export type Replayed = { readonly letter: DeadLetter; readonly outcome: PublishOutcome };
+export type Replayed = {
+  readonly letter: DeadLetter;
+  readonly outcome: PublishOutcome | { readonly outcome: 'truncated' };
+};
+
+/** Whether the letter was too large for the bus, and was stored without the bytes that a replay needs. */
+export const isTruncated = ({ headers }: DeadLetter): boolean => 'truncated' in headers;
 
 /** This is far below the size that a driver accepts in one call. */
 const REPLAY_BYTES = 4 << 20;

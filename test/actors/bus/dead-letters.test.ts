@@ -193,6 +193,20 @@ test('a message at the same offset of a recreated topic is not taken for the ear
   expect((await dlq('list')).out).toMatch(/no dead letters/);
 });
 
+test('a letter that was stored without its bytes is not replayed, and stays in the list', async () => {
+  const cut = letter('truncation', 41, '');
+  const bus = await open();
+  const whole = letter('truncation', 42, 'whole');
+  await bus.publish([{ ...cut, headers: { ...cut.headers, truncated: 'true' } }, whole]);
+  await bus.close();
+  const dry = await dlq('replay', '--code', 'truncation', '--dry-run');
+  expect(dry.out).toMatch(/1 would be replayed/);
+  const done = await dlq('replay', '--code', 'truncation');
+  expect(done.out).toMatch(/2\/41 +why +truncated\n1 replayed, 1 refused/);
+  expect(done.code).toBe(1);
+  expect(lettersOf((await dlq('list', '-o', 'json')).out)).toMatchObject([{ offset: 41 }]);
+});
+
 test('a replay goes in parts that a bus can take, and again where it was away for a moment', async () => {
   const mib = 1 << 20;
   const letters = [...Array(40).keys()].map((offset) => ({
