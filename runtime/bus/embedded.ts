@@ -150,7 +150,8 @@ const append = (book: Book, message: Publish, atMs: number): PublishOutcome => {
   if (ends === undefined) return { outcome: 'unknown-topic' };
   const { topic } = message;
   const bytes = sizeOf(message);
-  if (bytes > settings.recordBytesMax) return { outcome: 'too-large' };
+  const bytesMax = Math.min(settings.recordBytesMax, settings.topicBytesMax);
+  if (bytes > bytesMax) return { outcome: 'too-large' };
   if (!makeRoom(book, topic, bytes)) return { outcome: 'unavailable' };
   const partition = partitionOf(message.key, settings.partitions);
   const offset = ends[partition]!;

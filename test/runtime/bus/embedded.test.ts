@@ -60,6 +60,14 @@ test('a full topic that no group reads loses its oldest records, and never refus
   await bus.close();
 });
 
+test('a record that is larger than a whole topic is too large, and deletes nothing', async () => {
+  const bus = open('whole', 50_000, []);
+  const outcomes = await bus.publish([large, { ...large, value: new Uint8Array(60_000) }]);
+  expect(outcomes).toMatchObject([{ outcome: 'ok' }, { outcome: 'too-large' }]);
+  expect(await bus.fetch('a', 'g', [], 10)).toMatchObject({ records: { length: 1 } });
+  await bus.close();
+});
+
 test('a consumer that is behind gets the oldest records first, whatever their partitions', async () => {
   const bus = open('oldest');
   const keys = Array.from({ length: 12 }, (_, k) => `host ${k}`);
