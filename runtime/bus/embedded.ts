@@ -73,8 +73,13 @@ type Book = {
 const MARKS_MS = 200;
 const OVERHEAD_BYTES = 64;
 
-const sizeOf = (message: Publish): number =>
-  message.value.length + message.key.length + OVERHEAD_BYTES;
+const sizeOf = ({ key, value, headers }: Publish): number => {
+  let bytes = value.length + Buffer.byteLength(key) + OVERHEAD_BYTES;
+  for (const [name, text] of Object.entries(headers)) {
+    bytes += Buffer.byteLength(name) + Buffer.byteLength(text);
+  }
+  return bytes;
+};
 
 /**
  * Finished records are deleted while less than this share of a topic is free. A full topic is reported as recovered only once this

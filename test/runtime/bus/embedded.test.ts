@@ -68,6 +68,17 @@ test('a record that is larger than a whole topic is too large, and deletes nothi
   await bus.close();
 });
 
+test('headers and keys count with their bytes towards the limits of a record and of a topic', async () => {
+  const bus = open('headers', 50_000);
+  const text = 'ü'.repeat(10_000);
+  const worded = { ...large, value: new Uint8Array(0), headers: { detail: text } };
+  const over = { ...worded, key: text, value: new Uint8Array(30_000) };
+  expect(await bus.publish([over])).toEqual([{ outcome: 'too-large' }]);
+  await bus.publish([worded, worded, worded]);
+  expect(await bus.fetch('a', 'g', [], 10)).toMatchObject({ records: { length: 2 } });
+  await bus.close();
+});
+
 test('a consumer that is behind gets the oldest records first, whatever their partitions', async () => {
   const bus = open('oldest');
   const keys = Array.from({ length: 12 }, (_, k) => `host ${k}`);
