@@ -193,6 +193,12 @@ test.each([
   expect(world.reaches(ATTACKER)).toBe(false);
 });
 
+test('a web page in place of the API is told as such', async () => {
+  world.api.before = () => 'login-page';
+  expect(reasonOf(await tried())).toMatch(/text\/html.*kubernetes\.kubeconfig/);
+  expect(await backend.clear()).toMatchObject({ ok: false, error: { code: 'unreachable' } });
+});
+
 test('a server that never answers fails the batch in time, and later the same write succeeds', async () => {
   const brief = world.backend({ timeoutMs: 300 });
   failing('hang', 1, isWrite);

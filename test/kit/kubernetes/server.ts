@@ -33,6 +33,7 @@ export type Asked = {
 /** What stands in a test's way of answering. */
 export type Fault =
   | (Partial<Refusal> & { readonly status: number; readonly retryAfterS?: number })
+  | 'login-page'
   | 'reset'
   | 'hang';
 
@@ -290,6 +291,8 @@ const answer = (api: FakeApi, request: IncomingMessage, body: string, response: 
   api.asked.push(asked);
   const fault = api.before(asked);
   if (fault === 'hang') return;
+  if (fault === 'login-page')
+    return void response.setHeader('content-type', 'text/html').end('<p>');
   if (fault === 'reset') return void request.socket.destroy();
   if (fault !== undefined) return refuse(response, { reason: '', message: '', ...fault });
   if (request.headers.authorization !== `Bearer ${api.token}`) {

@@ -14,6 +14,7 @@ import type {
   KubeConfig,
   NetworkingV1Api,
   RequestContext,
+  ResponseContext,
 } from '@kubernetes/client-node';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backend.ts';
@@ -167,7 +168,12 @@ const requests = (timeoutMs: number) => {
       if (dispatcher !== undefined) context.setDispatcher(dispatcher);
       return context;
     },
-    post: async <T>(context: T) => context,
+    // The client takes any text for an object without fields, such as the login page of a proxy.
+    post: async (context: ResponseContext) => {
+      const type = context.headers['content-type'] ?? 'no content type';
+      if (context.httpStatusCode >= 300 || type.includes('json')) return context;
+      throw new Error(`the answer (${type}) is not that of a Kubernetes API server`);
+    },
     /** Closes the connection, so that the next request reads the certificates again. */
     forget: (): Promise<void> => {
       const old = dispatcher;
