@@ -141,12 +141,14 @@ test('a program that gives the token is run, and its failure is not blamed on th
   expect(reasonOf(outcome)).toMatch(/credentials of user agent.*the session has expired/);
 });
 
-test('a program that waits for a login instead of giving the token is ended in time', async () => {
+test('a program that waits for a login is ended in time, with those that it has started', async () => {
   const file = path.join(world.folder, 'pid');
-  const outcome = await tried(withUser(helper(`echo $$ > ${file}; read password`), 1000));
+  const script = `while [ -d ${world.folder} ]; do sleep 1; done & echo $$ $! > ${file}; read password`;
+  const outcome = await tried(withUser(helper(script), 1000));
   expect(outcome).toMatchObject({ code: 'bad-kubeconfig' });
   expect(reasonOf(outcome)).toMatch(/credentials of user agent.*longer than 1000 ms/);
-  await expect.poll(() => isRunning(Number(readFileSync(file, 'utf8')))).toBe(false);
+  const pids = readFileSync(file, 'utf8').split(' ').map(Number);
+  await expect.poll(() => pids.map(isRunning)).toEqual([false, false]);
 });
 
 test('the brake clears the other namespaces when one of them may no longer be read', async () => {

@@ -2,7 +2,7 @@
  * Configures the official Kubernetes client with deadlines, a shared connection and retries, which it does not have by
  * default.
  */
-import { type SpawnOptions, spawn } from 'node:child_process';
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type {
@@ -19,6 +19,7 @@ import type {
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backend.ts';
 import { type ApiFault, answerFault, connectionFault, credentialsFault } from './faults.ts';
+import { endProgram } from './token-program.ts';
 
 export type ConnectionOptions = {
   /** Path of the kubeconfig file. If it is '', the service account of this process's pod is used. */
@@ -114,17 +115,18 @@ class NoCredentials extends Error {}
  */
 const authenticate = (config: KubeConfig, context: RequestContext, timeoutMs: number) =>
   new Promise<void>((resolve, reject) => {
-    const late = new AbortController();
+    let program: ChildProcess | undefined;
     const fail = (reason: string): void => reject(new NoCredentials(reason));
     const timer = setTimeout(() => {
-      late.abort();
-      // The program's own children may keep its output open after it has been killed.
+      if (program !== undefined) endProgram(program);
       fail(`it took longer than ${timeoutMs} ms`);
     }, timeoutMs);
     const { authenticators } = config as unknown as { readonly authenticators: readonly object[] };
     Object.assign(authenticators.find((one) => 'execFn' in one)!, {
-      execFn: (command: string, args: readonly string[], given: SpawnOptions) =>
-        spawn(command, args, { ...given, signal: late.signal, killSignal: 'SIGKILL' }),
+      execFn: (command: string, args: readonly string[], given: SpawnOptions) => {
+        program = spawn(command, args, given);
+        return program;
+      },
     });
     config
       .applySecurityAuthentication(context)
