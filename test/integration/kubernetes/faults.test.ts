@@ -161,6 +161,15 @@ test('the brake clears the other namespaces when one of them may no longer be re
   expect(world.reaches(ATTACKER)).toBe(true);
 });
 
+test('the brake does not ask for credentials that it cannot get once for each namespace', async () => {
+  const file = path.join(world.folder, 'runs');
+  const user = helper(`printf x >> ${file}; exit 1`);
+  const kubeconfig = world.api.kubeconfig(world.folder, { user });
+  const cleared = await world.backend({ kubeconfig, namespaces: ['a', 'b', 'c'] }).clear();
+  expect(cleared).toMatchObject({ ok: false, error: { code: 'bad-kubeconfig' } });
+  expect(readFileSync(file, 'utf8')).toBe('x');
+});
+
 test('a namespace that is not there is named', async () => {
   const other = world.backend({ namespaces: ['web', 'nowhere'] });
   const probed = await other.probe();

@@ -18,7 +18,7 @@ import {
 } from '../backend.ts';
 import { type PolicyApi, policyApi } from './api.ts';
 import { type Connection, type ConnectionOptions, connect } from './connection.ts';
-import { isRefusal } from './faults.ts';
+import { isOutage, isRefusal } from './faults.ts';
 import { type Ground, surveyGround } from './ground.ts';
 import { type Body, blocksIn, openBody, type Site } from './objects.ts';
 import { type Wish, wishOf } from './refusals.ts';
@@ -195,8 +195,7 @@ const prune = async (held: Held): Promise<Result<ReadonlySet<string>, Fault>> =>
     if (!pruned.ok && isRefusal(pruned.error)) pruned = await attempt(true);
     if (pruned.ok) continue;
     first ??= pruned.error;
-    // A server that does not answer would take as long again for each namespace.
-    if (pruned.error.code === 'timed-out') break;
+    if (isOutage(pruned.error)) break;
   }
   return first === undefined ? ok(lacking) : err(first);
 };

@@ -73,6 +73,11 @@ const REFUSALS: ReadonlySet<FaultCode> = new Set(['rejected', 'no-permission', '
 export const isRefusal = (fault: Fault | ApiFault): boolean =>
   REFUSALS.has(fault.code) || ('status' in fault && fault.status === 500);
 
+/** Whether the server is silent or out of reach, so that a call about another namespace would fail too, and take as long. */
+export const isOutage = (fault: Fault | ApiFault): boolean =>
+  fault.code === 'timed-out' ||
+  ('status' in fault && fault.status === 0 && fault.retryMs === undefined);
+
 const ADVICE: { readonly [code in FaultCode]?: string } = {
   'bad-certificate': 'set certificate-authority of its cluster in the kubeconfig',
   'not-authenticated': 'renew the token or the certificate of the user in the kubeconfig',
