@@ -107,6 +107,10 @@ test('a token that is not known any more is told as such, and a new one in the f
   expect(reasonOf(outcome)).toMatch(/401.*renew the token/);
   api.kubeconfig(folder);
   expect(codes(await backend.restore([blocked()], now()))).toEqual(['applied']);
+  // Nothing fails if the file is renewed in time.
+  api.token = 'rotated';
+  api.kubeconfig(folder);
+  expect(codes([(await tried())!])).toEqual(['applied']);
 });
 
 test('a running agent does not take the token of another cluster that the file names meanwhile', async () => {

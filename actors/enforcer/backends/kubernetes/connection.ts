@@ -239,6 +239,8 @@ export const connect = async (options: ConnectionOptions): Promise<Result<Connec
       const endMs = performance.now() + timeoutMs;
       for (let attempt = 1; ; attempt++) {
         const done = await once(what, work);
+        // The credentials are read anew for the next attempt, and may have been renewed since the last call.
+        if (!done.ok && done.error.status === 401 && attempt === 1) continue;
         if (done.ok || done.error.retryMs === undefined || attempt === ATTEMPTS_MAX) return done;
         const waitMs = Math.max(done.error.retryMs, 1) * (done.error.status === 429 ? 1 : attempt);
         if (performance.now() + waitMs >= endMs) return done;
