@@ -257,6 +257,12 @@ test('pods on the network of their node, or with addresses that nobody named, ar
   expect(await reasonFor(['10.244.1.1', 'fd00::1'])).toBe('');
 });
 
+test.each(['Succeeded', 'Failed'])('a pod that has ended (%s) hinders nothing', async (phase) => {
+  const pod = { name: 'debugger', namespace: 'web', labels: { app: 'web' }, ips: ['172.30.1.1'] };
+  world.api.cluster.pods.push({ ...pod, hostNetwork: true, phase });
+  expect(codes(await backend.restore([blocked()], now()))).toEqual(['applied']);
+});
+
 test('where a Service hides its clients from the pods, none can be kept from them, but pods from anybody', async () => {
   const service = {
     name: 'shop',

@@ -43,6 +43,7 @@ export type PodObject = {
   readonly labels: Labels;
   readonly ips: readonly string[];
   readonly hostNetwork?: boolean;
+  readonly phase?: string;
 };
 
 export type Cluster = {
@@ -219,10 +220,10 @@ const daemonSetOf = ({
   status: { numberReady: ready, desiredNumberScheduled: ready },
 });
 
-const podOf = ({ name, namespace, labels, ips, hostNetwork }: PodObject) => ({
+const podOf = ({ name, namespace, labels, ips, hostNetwork, phase }: PodObject) => ({
   metadata: { name, namespace, labels },
   spec: { hostNetwork, containers: [] },
-  status: { podIPs: ips.map((ip) => ({ ip })) },
+  status: { phase, podIPs: ips.map((ip) => ({ ip })) },
 });
 
 const serviceOf = (service: Cluster['services'][number]) => ({

@@ -148,6 +148,8 @@ const podsOf = async (
       ),
     (items) => {
       for (const { metadata, spec, status } of items) {
+        // A pod that has ended stays listed until somebody deletes it, but has no traffic.
+        if (status?.phase === 'Succeeded' || status?.phase === 'Failed') continue;
         const name = `${namespace}/${metadata?.name}`;
         if (spec?.hostNetwork === true) {
           objection ??= `pod ${name} is on the network of its node, where no NetworkPolicy reaches it; narrow kubernetes.podLabels`;
