@@ -9,9 +9,9 @@
 import { execFileSync } from 'node:child_process';
 import { loadavg } from 'node:os';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
+import type { FirewallOptions } from '#actors/enforcer/backends/driver.ts';
 import { iptablesBackend } from '#actors/enforcer/backends/iptables/backend.ts';
 import { nftablesBackend } from '#actors/enforcer/backends/nftables/backend.ts';
-import type { FirewallOptions } from '#actors/enforcer/backends/set-backend.ts';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
 import type { PolicyRule } from '#proto/policy.ts';
 import { oneByOne } from './kit/one-by-one.ts';

@@ -5,20 +5,19 @@
  */
 import type { Cidr } from '#proto/ip.ts';
 import { err, ok, type Result } from '#proto/result.ts';
-import type { FailsafePorts } from '../guardrails/failsafe-ports.ts';
 import { type Entry, ruleInForce } from '../policies/registry.ts';
 import {
   type Applied,
   applied,
   type Backend,
-  type BackendName,
   type Fault,
   failed,
   type Inspection,
   NO_PACKETS,
   takenOut,
 } from './backend.ts';
-import { exemptionsOf, type FirewallRule, firewallRulesOf } from './firewall-rules.ts';
+import type { Driver, Listing, Outcome } from './driver.ts';
+import { exemptionsOf, firewallRulesOf } from './firewall-rules.ts';
 import {
   ADDRESSES_MAX,
   NOTHING_OBSERVED,
@@ -26,73 +25,15 @@ import {
   type PolicyEffects,
   policyEffects,
 } from './policy-effects.ts';
-import { type Refusals, type RefusedSets, refusedSets, type Trials } from './refused-sets.ts';
+import { type Refusals, type RefusedSets, refusedSets } from './refused-sets.ts';
 import { CLIENT_MS, type Regulars, regulars } from './regulars.ts';
 import {
   type Contents,
   type DesiredElements,
   desiredElements,
   type Element,
-  type Layout,
   type SetChange,
 } from './set-elements.ts';
-
-export type FirewallOptions = {
-  readonly failsafe: readonly FailsafePorts[];
-  /** Networks that bypass the rate limits on other addresses for as long as our rules are installed. */
-  readonly exempt?: readonly Cidr[];
-  /** Name of the network namespace whose firewall is changed; '' for the one of this process. */
-  readonly netns: string;
-  readonly timeoutMs: number;
-  /** Unix milliseconds. */
-  readonly now: () => number;
-};
-
-/** Our rules and sets as read from the kernel. */
-export type Listing = {
-  readonly sets: ReadonlyMap<string, Contents>;
-  readonly observed: Observed;
-  readonly packets: Inspection['packets'];
-  /** Everything except elements and counters. Two listings with the same text enforce the same. */
-  readonly structure: string;
-  /** Foreign rules precede ours, and may accept packets that ours would drop. */
-  readonly isOvertaken?: boolean;
-};
-
-type Outcome = Promise<Result<void, Fault>>;
-
-/** One kind of firewall. A driver never changes rules and sets of others. */
-export type Driver = Trials & {
-  readonly name: BackendName;
-  readonly layout: Layout;
-  /** Says why the firewall cannot enforce these rules; undefined when it can. */
-  readonly refuses: (rules: readonly FirewallRule[]) => string | undefined;
-  readonly limitations: Backend['limitations'];
-  /** Repeats a failed probe of the SYN proxy. Returns true if it succeeds now, in which case the rules still lack the proxy. */
-  readonly findsProxy: () => Promise<boolean>;
-  /** Returns undefined when the kernel holds nothing of ours. */
-  readonly read: (atMs: number) => Promise<Result<Listing | undefined, Fault>>;
-  /**
-   * Writes all rules and sets anew. `before` is what the kernel held until then: counters go on from there, and known
-   * clients stay known.
-   */
-  readonly replace: (
-    sets: readonly SetChange[],
-    before: Pick<Listing, 'packets' | 'observed'>,
-    atMs: number,
-  ) => Outcome;
-  /**
-   * Changes the elements of existing sets; a failure may leave some changed. If elements were added, it returns the structure that the kernel
-   * shows afterwards, which is cheap to read however many elements there are.
-   */
-  readonly change: (
-    changes: readonly SetChange[],
-    atMs: number,
-  ) => Promise<Result<string | undefined, Fault>>;
-  /** Adds addresses to the clients that limits let through, or renews them. */
-  readonly remember: (clients: readonly Element[], atMs: number) => Outcome;
-  readonly remove: () => Outcome;
-};
 
 type Site = {
   readonly driver: Driver;
@@ -184,9 +125,6 @@ const rewrite = async (site: Site): Outcome => {
   site.sets = new Set(sets.map(({ set }) => set.name));
   return ok(undefined);
 };
-
-export const bringsIn = (changes: readonly SetChange[]): boolean =>
-  changes.some((one) => one.fresh.length > 0);
 
 /**
  * Writes the pending changes. If the kernel has every set that is needed, only elements are changed. Otherwise, or if that fails, all

@@ -11,29 +11,32 @@ import {
   NO_PACKETS,
   PACKET_COUNTS,
 } from '../backend.ts';
+import { bringsIn, type FirewallOptions, type Listing } from '../driver.ts';
 import type { Family } from '../firewall-rules.ts';
 import { type Program, program } from '../program.ts';
 import { NO_PROXY, type ProxyOptions, probeProxy } from '../proxy-options.ts';
-import { bringsIn, type FirewallOptions, type Listing, setBackend } from '../set-backend.ts';
+import { setBackend } from '../set-backend.ts';
 import type { SetChange, SetSpec } from '../set-elements.ts';
 import { clientSetNames, rememberScript } from './clients.ts';
 import { ipsetLayout, refuses, SET_PREFIX } from './layout.ts';
 import { parseObserved, parseRules, parseSets, type Rules } from './listing.ts';
 import {
-  destroyScript,
-  elementScript,
-  fillScript,
-  flushScript,
-  isMeter,
   lateScript,
-  meterNames,
-  presenceScript,
   removalScript,
   rulesScript,
   setTrialScript,
   TRIAL_CHAIN,
   trialScript,
 } from './script.ts';
+import {
+  destroyScript,
+  elementScript,
+  fillScript,
+  flushScript,
+  isMeter,
+  meterNames,
+  presenceScript,
+} from './set-scripts.ts';
 import { proxyTrial } from './syn-proxy.ts';
 import { isUnlisted, UNLISTED, UNPARSED, UNREADABLE, unlistedRules } from './unlisted.ts';
 

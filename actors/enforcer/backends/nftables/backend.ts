@@ -5,9 +5,10 @@
  */
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Backend, Fault } from '../backend.ts';
+import { bringsIn, type FirewallOptions, type Listing } from '../driver.ts';
 import { type Program, program } from '../program.ts';
 import { NO_PROXY, type ProxyOptions, probeProxy } from '../proxy-options.ts';
-import { bringsIn, type FirewallOptions, type Listing, setBackend } from '../set-backend.ts';
+import { setBackend } from '../set-backend.ts';
 import { renewClients } from './clients.ts';
 import { nftLayout } from './layout.ts';
 import { parseListing } from './listing.ts';

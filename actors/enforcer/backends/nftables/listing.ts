@@ -5,8 +5,8 @@
 import { z } from 'zod';
 import { formatIp, parseIp } from '#proto/ip.ts';
 import { NO_PACKETS, PACKET_COUNTS } from '../backend.ts';
+import type { Listing } from '../driver.ts';
 import { NOTHING_OBSERVED } from '../policy-effects.ts';
-import type { Listing } from '../set-backend.ts';
 import type { Contents } from '../set-elements.ts';
 import { clientsOf, hitsOf, strangersOf, talkersOf } from './clients.ts';
 import { counterOf } from './script.ts';

@@ -1,10 +1,11 @@
 /** What a firewall of sets is believed to hold, when it answers slowly or refuses. */
 import { expect, test, vi } from 'vitest';
 import { NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
+import type { Driver } from '#actors/enforcer/backends/driver.ts';
 import { ipsetLayout } from '#actors/enforcer/backends/iptables/layout.ts';
 import { NOTHING_OBSERVED } from '#actors/enforcer/backends/policy-effects.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
-import { type Driver, setBackend } from '#actors/enforcer/backends/set-backend.ts';
+import { setBackend } from '#actors/enforcer/backends/set-backend.ts';
 import type { Contents, SetChange, SetSpec } from '#actors/enforcer/backends/set-elements.ts';
 import { err, ok } from '#proto/result.ts';
 import { entryOf } from '../../../integration/firewall/backends.ts';
