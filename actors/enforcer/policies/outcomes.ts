@@ -70,10 +70,11 @@ const recordOutcome = (
   return ackFailed({ ...entry, policyId: entry.id, code, reason }, signer, atMs);
 };
 
+const hasEnded = ({ status }: Entry): boolean => status === 'removed' || status === 'expired';
+
 const end = (entry: Entry, atMs: number, fx: Fx): void => {
-  // A held policy may come into force again, and was already counted when it was held.
-  if (entry.status === 'held') return;
-  if (entry.status !== 'expired') entry.status = 'removed';
+  // A policy that was taken back has not ended: it is held, or has been approved since.
+  if (!hasEnded(entry)) return;
   entry.endedAtMs = atMs;
   fx.emit(entry.status, 1);
 };
@@ -115,9 +116,10 @@ export const enforced = (
   }
   for (const [k, entry] of batch.apply.entries()) {
     const { status, reason } = entry;
+    // A policy that ended or was taken back while it was being written stays so, because its removal is already queued.
+    const isOvertaken = hasEnded(entry) || status === 'held';
     drafts.push(recordOutcome(state, entry, outcomes[k]!, fx, atMs, k < NOTICES_MAX));
-    // A policy that ended while it was being written stays ended, because its removal is already queued.
-    if (status === 'removed' || status === 'expired') Object.assign(entry, { status, reason });
+    if (isOvertaken) Object.assign(entry, { status, reason });
   }
   const unsaid = outcomes.slice(NOTICES_MAX, batch.apply.length).filter(({ ok }) => ok).length;
   if (unsaid > 0) {

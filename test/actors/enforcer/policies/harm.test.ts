@@ -1,12 +1,21 @@
 /** What an agent says of a policy that it takes back is all that feedback has for its proposals. */
 import { expect, test } from 'vitest';
-import { NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
+import { applied, NO_PACKETS, type PolicyEffect } from '#actors/enforcer/backends/backend.ts';
+import { config } from '#actors/enforcer/config.ts';
+import { type Commands, createCore, type Self } from '#actors/enforcer/core.ts';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
+import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
+import type { Entry } from '#actors/enforcer/policies/registry.ts';
+import { crypto } from '#native/crypto.ts';
 import { HARMS_CLIENTS } from '#proto/ack-codes.ts';
+import { genesisCommittee } from '#proto/genesis.ts';
 import { decodeAck } from '#proto/wire/ack.ts';
+import { recorder } from '#runtime/recorder.ts';
+import { keys } from '#test/kit/chain/chain-genesis.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
+import { entryOf } from '../../../integration/firewall/backends.ts';
 import { agentHome, viewsOf } from '../agents.ts';
-import { committedPolicy, updateOf } from '../policies.ts';
+import { committedPolicy, genesis, updateOf } from '../policies.ts';
 
 const policy = committedPolicy();
 const home = agentHome(policy.state.committedMs + 100);
@@ -45,4 +54,52 @@ test('a policy that is removed still shows how many packets of known clients it 
   await agent.tell({ kind: 'reconciled', desired: [], found });
   await agent.receive(updateOf({ ...policy, ...policy.removed }, { action: 'remove' }));
   expect(await viewsOf(agent)).toMatchObject([{ status: 'removed', knownPackets: 5000 }]);
+});
+
+/** An agent with one derived limit in force, whose writes to the firewall end only when the test says so. */
+const withSlowFirewall = (more: Partial<Entry> = {}) => {
+  const core = createCore(crypto);
+  const state = core.init(config.parse({}));
+  const fx = recorder<Self, Commands>();
+  const limit = entryOf({ action: 'rate_limit', target: { ips: ['192.0.2.7'] }, ttlMs: 3_600_000 });
+  const entry: Entry = { ...limit, status: 'applied', anomaly: 'anomaly-1', ...more };
+  let atMs = Math.max(entry.committedMs, genesis.timeMs);
+  Object.assign(entry, { committedMs: atMs, expiresMs: atMs + 3_600_000 });
+  const tell = (message: Self): void => core.step(state, message, fx, atMs);
+  tell({
+    ...{ kind: 'opened', genesis, committee: genesisCommittee(genesis, crypto) },
+    ...{ pair: keys.enforcer, entries: [entry], acks: [], admitted: [], host: NO_HOST },
+    ...{ positions: [0], sinceMs: atMs },
+  });
+  const read = (effect: Partial<PolicyEffect>, afterMs = 0): void => {
+    atMs += afterMs;
+    const nothing = { knownPackets: 0, collateralPackets: 0, strangersPerS: undefined };
+    const effects = new Map([[entry.id, { ...nothing, ...effect }]]);
+    tell({ kind: 'reconciled', desired: [entry], found: { ...found, effects } });
+  };
+  const finishWrites = (): void => {
+    for (const { argument } of fx.take().filter(({ command }) => command === 'enforce')) {
+      const batch = argument as Commands['enforce'];
+      const outcomes = [...batch.apply, ...batch.remove].map((one) => applied(one));
+      tell({ kind: 'enforced', batch, outcomes });
+    }
+  };
+  const approveIt = (): void => tell({ kind: 'approved', by: new Map([[entry.id, 'somebody']]) });
+  return { entry, tell, read, finishWrites, approveIt };
+};
+
+test('a limit that is taken back while its return is being written stays held', () => {
+  const { entry, read, finishWrites } = withSlowFirewall({ isReleased: true });
+  read({ strangersPerS: 2000 });
+  read(harm);
+  finishWrites();
+  expect(entry).toMatchObject({ status: 'held', reason: expect.stringContaining(HARMS_CLIENTS) });
+});
+
+test('a policy that is approved while it is being taken back comes into force again', () => {
+  const { entry, read, finishWrites, approveIt } = withSlowFirewall();
+  read(harm);
+  approveIt();
+  finishWrites();
+  expect(entry).toMatchObject({ status: 'applied', endedAtMs: 0 });
 });
