@@ -7,9 +7,8 @@ import { type Address, type Cidr, contains, formatIp, isV4, parseIp } from '#pro
 import { type PolicyRule, targetNetworks } from '#proto/policy.ts';
 import { ruleInForce } from '../policies/registry.ts';
 import type { PolicyEffect } from './backend.ts';
+import { type Counts, counterGrowth } from './counter-growth.ts';
 import type { Contents } from './set-elements.ts';
-
-type Counts = ReadonlyMap<string, number>;
 
 /** What the firewall has counted, by address. A counter begins at 0 again when its address was quiet for an hour. */
 export type Observed = {
@@ -60,14 +59,6 @@ type Policy = {
 
 type Counted = { readonly address: Address; readonly packets: number; readonly sinceMs: number };
 
-/** How much each counter has grown since it was read last. */
-const growth = (before: Counts, now: Counts): readonly (readonly [string, number])[] =>
-  [...now].flatMap(([key, count]) => {
-    const earlier = before.get(key) ?? 0;
-    const packets = count >= earlier ? count - earlier : count;
-    return packets > 0 ? [[key, packets] as const] : [];
-  });
-
 const sum = (counts: readonly Counted[]): number =>
   counts.reduce((total, { packets }) => total + packets, 0);
 
@@ -115,23 +106,24 @@ const effectOf = (
   };
 };
 
+const counted = (
+  grown: Counts,
+  clientSince: ReadonlyMap<string, number>,
+  atMs: number,
+): readonly Counted[] =>
+  [...grown].flatMap(([key, packets]) => {
+    const address = parseIp(key);
+    if (address === undefined) return [];
+    return [{ address, packets, sinceMs: clientSince.get(key) ?? atMs }];
+  });
+
 export const policyEffects = () => {
   const policies = new Map<string, Policy>();
   /** When each client was first seen, Unix ms. */
   let clientSince = new Map<string, number>();
-  let last: { readonly observed: Observed; readonly atMs: number } | undefined;
+  const growth = counterGrowth();
   /** The policies that stopped everything at the last reading. One that has ended since may have caused the next hits. */
   let lastBlocks: readonly Policy[] = [];
-
-  const counted = (
-    grown: readonly (readonly [string, number])[],
-    atMs: number,
-  ): readonly Counted[] =>
-    grown.flatMap(([key, packets]) => {
-      const address = parseIp(key);
-      if (address === undefined) return [];
-      return [{ address, packets, sinceMs: clientSince.get(key) ?? atMs }];
-    });
 
   return {
     /** Registers a policy that comes into force or is written again. */
@@ -154,26 +146,31 @@ export const policyEffects = () => {
     keep: (ids: ReadonlySet<string>): void => {
       for (const id of policies.keys()) if (!ids.has(id)) policies.delete(id);
     },
+    note: growth.note,
+    /** Our rules are gone, so the traffic of the limits is unknown until they have been back for a while. */
+    interrupt: (): void => {
+      growth.interrupt();
+      for (const one of policies.values()) one.effect = { ...one.effect, strangersPerS: undefined };
+    },
     /** Updates the effects from the counters that were read at `atMs`. */
     observe: (observed: Observed, atMs: number): void => {
-      const before = last?.observed;
+      const grown = growth.take(observed, atMs);
       clientSince = new Map(
         [...observed.clients.keys()].map((key) => [key, clientSince.get(key) ?? atMs]),
       );
-      const hits = counted(growth(before?.hits ?? new Map(), observed.hits), atMs);
-      const strangers = counted(growth(before?.strangers ?? new Map(), observed.strangers), atMs);
+      const hits = counted(grown.hits, clientSince, atMs);
+      const strangers = counted(grown.strangers, clientSince, atMs);
       const isUncounted = uncountedIn(observed.strangers);
       const blocks = [...policies.values()].filter(({ stops }) => stops === 'everything');
       const recentBlocks = [...new Set([...lastBlocks, ...blocks])];
       for (const policy of policies.values()) {
         if (!policy.isLimit && hits.length === 0) continue;
-        const seconds = (atMs - Math.max(policy.sinceMs, last?.atMs ?? 0)) / MS_PER_S;
+        const seconds = (atMs - Math.max(policy.sinceMs, grown.sinceMs)) / MS_PER_S;
         policy.effect = effectOf(policy, hits, strangers, seconds, recentBlocks);
         if (policy.isLimit && policy.networks.some(isUncounted)) {
           policy.effect = { ...policy.effect, strangersPerS: Number.POSITIVE_INFINITY };
         }
       }
-      last = { observed, atMs };
       lastBlocks = blocks;
     },
     /** Returns the effects of all limits, and of the policies that stopped packets from known clients. */

@@ -101,11 +101,20 @@ const verifyAll = (
 const perS = ({ set: { effect } }: SetChange): number =>
   effect.packets / Math.max(1, effect.windowS);
 
+/** Reads the firewall. Every reading goes into the effects, because the next write may reset the counters. */
+const read = async ({ driver, effects }: Site, atMs: number): ReturnType<Driver['read']> => {
+  const listing = await driver.read(atMs);
+  if (!listing.ok) return listing;
+  if (listing.value === undefined) effects.interrupt();
+  else effects.note(listing.value.observed, atMs);
+  return listing;
+};
+
 /** Writes all rules and sets anew, and checks what the kernel shows afterwards. */
 const rewrite = async (site: Site): Outcome => {
   const { driver, now, wanted } = site;
   site.sets = undefined;
-  const before = await driver.read(now());
+  const before = await read(site, now());
   if (!before.ok) return before;
   // If somebody removed our rules, counters go on from the last values that were read.
   site.packets = before.value?.packets ?? site.packets;
@@ -117,7 +126,7 @@ const rewrite = async (site: Site): Outcome => {
   if (!written.ok) return written;
   const writtenMs = now();
   site.writingMs = writtenMs - atMs;
-  const after = await driver.read(writtenMs);
+  const after = await read(site, writtenMs);
   if (!after.ok) return after;
   const verified = verifyAll(site, after.value, writtenMs);
   if (!verified.ok) return verified;
@@ -258,7 +267,7 @@ const remember = async (
 
 const census = async (site: Site, atMs: number): Promise<Result<Inspection, Fault>> => {
   forgetExpired(site, atMs);
-  const listing = await site.driver.read(atMs);
+  const listing = await read(site, atMs);
   if (!listing.ok) return listing;
   const found = listing.value;
   if (found !== undefined) {
@@ -317,7 +326,8 @@ export const setBackend = (
     inspect: (atMs) => census(site, atMs),
     limitations: () => [...driver.limitations(), ...(site.isForgetful ? [FORGETFUL] : [])],
     clear: async () => {
-      const seen = await driver.read(now());
+      const seen = await read(site, now());
+      site.effects.interrupt();
       forgetAll(site);
       // The firewall is left alone if it holds nothing of ours. If it cannot be read, our rules are removed to be safe.
       if (seen.ok && seen.value === undefined) return ok(undefined);

@@ -30,6 +30,7 @@ test('a limit whose packets cannot be counted for lack of room does not seem idl
   );
   const effects = policyEffects();
   for (const limit of limits) effects.put(limit, 0);
+  effects.note(NOTHING_OBSERVED, 0);
   const idleWith = (addresses: readonly string[], atMs: number): readonly boolean[] => {
     const strangers = new Map(addresses.map((address) => [address, 0]));
     effects.observe({ ...NOTHING_OBSERVED, strangers }, atMs);

@@ -1,9 +1,9 @@
 /** What a firewall of sets is believed to hold, when it answers slowly or refuses. */
 import { expect, test, vi } from 'vitest';
-import { NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
+import { type Backend, NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
 import type { Driver } from '#actors/enforcer/backends/driver.ts';
 import { ipsetLayout } from '#actors/enforcer/backends/iptables/layout.ts';
-import { NOTHING_OBSERVED } from '#actors/enforcer/backends/policy-effects.ts';
+import { KNOWN_BEFORE_MS, NOTHING_OBSERVED } from '#actors/enforcer/backends/policy-effects.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { setBackend } from '#actors/enforcer/backends/set-backend.ts';
 import type { Contents, SetChange, SetSpec } from '#actors/enforcer/backends/set-elements.ts';
@@ -224,4 +224,82 @@ test('an outage that the probe does not notice lifts no block when it is over', 
   isDown = false;
   await backend.change([blockOf(NEW)], [], clock.nowMs);
   expect(blocked()).toEqual([NEW, '2001:db8::7']);
+});
+
+/** A limit on `OLD`, a client of long standing. nftables loses its counters in a rewrite, and ipset keeps them. */
+const countingKernel = async ({ keepsCounters }: { readonly keepsCounters: boolean }) => {
+  const { clock, driver: plain } = slowKernel({ writeMs: 0, readMs: 0 });
+  const kernel = { packets: 0, hasRules: false };
+  const driver: Driver = {
+    ...plain,
+    read: async (atMs) => {
+      const listing = await plain.read(atMs);
+      if (!listing.ok || !kernel.hasRules) return ok(undefined);
+      const counts = new Map([[OLD, kernel.packets]]);
+      const clients = new Map([[OLD, Number.POSITIVE_INFINITY]]);
+      const observed = { ...NOTHING_OBSERVED, clients, hits: counts, strangers: counts };
+      return ok({ ...listing.value!, observed });
+    },
+    replace: (...given) => {
+      if (!keepsCounters || !kernel.hasRules) kernel.packets = 0;
+      kernel.hasRules = true;
+      return plain.replace(...given);
+    },
+    remove: () => {
+      kernel.hasRules = false;
+      return plain.remove();
+    },
+  };
+  const target = { ips: [OLD], direction: 'ingress' as const };
+  const limit = {
+    ...entryOf({ action: 'rate_limit', target, ttlMs: 86_400_000 }),
+    committedMs: clock.nowMs + KNOWN_BEFORE_MS,
+  };
+  const start = async (): Promise<Backend> => {
+    const backend = setBackend(driver, () => clock.nowMs);
+    await backend.restore([limit], clock.nowMs);
+    return backend;
+  };
+  const pass = (seconds: number, perS: number): void => {
+    clock.nowMs += seconds * 1000;
+    kernel.packets += seconds * perS;
+  };
+  const effectIn = async (backend: Backend) =>
+    (await reconcile(backend, [limit], () => clock.nowMs)).effects.get(limit.id);
+  const backend = await start();
+  await effectIn(backend);
+  return { clock, backend, start, pass, effectIn };
+};
+
+test.each([false, true])(
+  'a rewrite between two readings loses no packets (counters are kept: %s)',
+  async (keepsCounters) => {
+    const { clock, backend, pass, effectIn } = await countingKernel({ keepsCounters });
+    pass(10, 300);
+    await effectIn(backend);
+    pass(20, 300);
+    await backend.change([blockOf(NEW)], [], clock.nowMs);
+    pass(10, 300);
+    expect(await effectIn(backend)).toMatchObject({ strangersPerS: 300, knownPackets: 12_000 });
+  },
+);
+
+test('what ipset counted before a restart is not taken for a new flood', async () => {
+  const { start, pass, effectIn } = await countingKernel({ keepsCounters: true });
+  pass(60, 300);
+  const restarted = await start();
+  pass(30, 0);
+  expect(await effectIn(restarted)).toMatchObject({ strangersPerS: 0 });
+});
+
+test('the time of the brake, in which nothing is counted, does not make a flood seem small', async () => {
+  const { backend, pass, effectIn } = await countingKernel({ keepsCounters: false });
+  pass(30, 0);
+  await effectIn(backend);
+  pass(2, 300);
+  await backend.clear();
+  pass(3600, 300);
+  expect(await effectIn(backend)).toMatchObject({ strangersPerS: undefined });
+  pass(30, 300);
+  expect(await effectIn(backend)).toMatchObject({ strangersPerS: 300, knownPackets: 9600 });
 });
