@@ -43,6 +43,7 @@ import {
   type Entry,
   expired,
   newRegistry,
+  restartIdleTime,
 } from './policies/registry.ts';
 import type { Commands, Fx, Self, State } from './state.ts';
 
@@ -66,6 +67,7 @@ const opened = (
   const { genesis, committee, pair } = message;
   const { parameters } = genesis;
   state.registry = newRegistry(message.entries);
+  for (const entry of message.entries) restartIdleTime(entry);
   archiveEnded(state, fx, atMs);
   state.admissions = newHistory(message.admitted, atMs);
   state.signer = { pair, instance: config.instance, crypto };

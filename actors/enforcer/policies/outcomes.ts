@@ -18,6 +18,7 @@ import {
   desired,
   type Entry,
   isLeaving,
+  restartIdleTime,
   viewOf,
 } from './registry.ts';
 import { reviewEffects } from './review.ts';
@@ -56,6 +57,7 @@ const recordOutcome = (
     if (entry.status !== 'applied') {
       entry.status = 'applied';
       entry.appliedAtMs = atMs;
+      restartIdleTime(entry);
       fx.emit('stage_applied', 1);
       fx.emit('proposal_to_applied_seconds', Math.max(0, atMs - entry.committedMs) / MS_PER_S);
     }

@@ -59,6 +59,11 @@ export const observationsOf = ({ knownPackets, idleSinceMs, isReleased }: Entry)
   ...(isReleased !== undefined && { isReleased }),
 });
 
+/** Call this after a time in which the traffic of a limit was not measured, because the attack may have returned in it. */
+export const restartIdleTime = (entry: Entry): void => {
+  if (entry.idleSinceMs !== undefined) entry.idleSinceMs = 0;
+};
+
 /** Its removal is committed, but the backend has not carried it out yet. */
 export const isLeaving = (entry: Entry): boolean =>
   entry.status === 'removed' && entry.endedAtMs === 0;

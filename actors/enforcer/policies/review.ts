@@ -9,7 +9,7 @@ import { passesPerS } from '../guardrails/admission.ts';
 import { hold } from '../guardrails/held-policies.ts';
 import type { Refusal } from '../proof/verification.ts';
 import type { Fx, State } from '../state.ts';
-import type { Entry } from './registry.ts';
+import { type Entry, restartIdleTime } from './registry.ts';
 
 /** A policy that an operator has ordered or approved is never withdrawn here, because a person decided on it. */
 const isHarmful = (state: State, entry: Entry, { collateralPackets }: PolicyEffect): boolean =>
@@ -33,7 +33,11 @@ const followAttack = (
 ): boolean => {
   const { action, guardrails } = entry.rule;
   const isLimit = action === 'rate_limit' && guardrails.dry_run !== true;
-  if (!isLimit || strangersPerS === undefined) return false;
+  if (!isLimit) return false;
+  if (strangersPerS === undefined) {
+    restartIdleTime(entry);
+    return false;
+  }
   const { idleSinceMs = 0, isReleased = false } = entry;
   if (strangersPerS > passesPerS(entry.rule)) {
     entry.idleSinceMs = 0;

@@ -1,6 +1,11 @@
 /** What an agent says of a policy that it takes back is all that feedback has for its proposals. */
 import { expect, test } from 'vitest';
-import { applied, NO_PACKETS, type PolicyEffect } from '#actors/enforcer/backends/backend.ts';
+import {
+  applied,
+  failed,
+  NO_PACKETS,
+  type PolicyEffect,
+} from '#actors/enforcer/backends/backend.ts';
 import { config } from '#actors/enforcer/config.ts';
 import { type Commands, createCore, type Self } from '#actors/enforcer/core.ts';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
@@ -66,11 +71,13 @@ const withSlowFirewall = (more: Partial<Entry> = {}) => {
   let atMs = Math.max(entry.committedMs, genesis.timeMs);
   Object.assign(entry, { committedMs: atMs, expiresMs: atMs + 3_600_000 });
   const tell = (message: Self): void => core.step(state, message, fx, atMs);
-  tell({
-    ...{ kind: 'opened', genesis, committee: genesisCommittee(genesis, crypto) },
-    ...{ pair: keys.enforcer, entries: [entry], acks: [], admitted: [], host: NO_HOST },
-    ...{ positions: [0], sinceMs: atMs },
-  });
+  const open = (): void =>
+    tell({
+      ...{ kind: 'opened', genesis, committee: genesisCommittee(genesis, crypto) },
+      ...{ pair: keys.enforcer, entries: [entry], acks: [], admitted: [], host: NO_HOST },
+      ...{ positions: [0], sinceMs: atMs },
+    });
+  open();
   const read = (effect: Partial<PolicyEffect>, afterMs = 0): void => {
     atMs += afterMs;
     const nothing = { knownPackets: 0, collateralPackets: 0, strangersPerS: undefined };
@@ -85,7 +92,7 @@ const withSlowFirewall = (more: Partial<Entry> = {}) => {
     }
   };
   const approveIt = (): void => tell({ kind: 'approved', by: new Map([[entry.id, 'somebody']]) });
-  return { entry, tell, read, finishWrites, approveIt };
+  return { entry, tell, open, read, finishWrites, approveIt };
 };
 
 test('a limit that is taken back while its return is being written stays held', () => {
@@ -102,4 +109,29 @@ test('a policy that is approved while it is being taken back comes into force ag
   approveIt();
   finishWrites();
   expect(entry).toMatchObject({ status: 'applied', endedAtMs: 0 });
+});
+
+const UNREAD = { ...found, effects: new Map() };
+type SlowAgent = ReturnType<typeof withSlowFirewall>;
+const [QUIET, IDLE_MS] = [{ strangersPerS: 0 }, config.parse({}).idleLimitMs];
+
+test.each<readonly [string, (agent: SlowAgent) => void]>([
+  ['its rules were missing', ({ read }) => read({ strangersPerS: undefined })],
+  [
+    'it had failed',
+    ({ entry, tell }) => {
+      for (const outcome of [failed(entry, { code: 'panic', reason: '' }), applied(entry)]) {
+        tell({ kind: 'reconciled', desired: [entry], found: { ...UNREAD, outcomes: [outcome] } });
+      }
+    },
+  ],
+  ['the agent was down', ({ open }) => open()],
+])('a limit is not released for the time in which %s', (_, interrupt) => {
+  const agent = withSlowFirewall();
+  agent.read(QUIET);
+  interrupt(agent);
+  agent.read(QUIET, IDLE_MS);
+  expect(agent.entry.isReleased).not.toBe(true);
+  agent.read(QUIET, IDLE_MS);
+  expect(agent.entry.isReleased).toBe(true);
 });
