@@ -1,7 +1,15 @@
 /** What the firewall counts decides whether a policy is withdrawn or released, so it must be neither wrong nor lost. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { KNOWN_BEFORE_MS } from '#actors/enforcer/backends/policy-effects.ts';
-import { arrivals, attackers, CLIENT, type Scene, scene } from '#test/kit/machine/namespaces.ts';
+import {
+  arrivals,
+  attackers,
+  CLIENT,
+  type Namespace,
+  type Scene,
+  scene,
+  VICTIM,
+} from '#test/kit/machine/namespaces.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { bring, entryOf, hasIptables, KINDS } from './backends.ts';
 
@@ -53,6 +61,27 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
       }, PATIENCE_MS);
       await backend.clear();
       expect(found.effects.get(limit.id)).toMatchObject({ collateralPackets: SENT });
+    },
+  );
+
+  test.each(KINDS)(
+    'with $name, pings meet a limit although they are answered, and the answers to its target do not',
+    async ({ backend: backendIn }) => {
+      const answered = (from: Namespace, to: string): number => {
+        const shown = from.exec('ping', '-n', '-q', '-c', `${SENT}`, '-i', '0.002', to);
+        return Number(/(\d+) received/.exec(shown)?.[1]);
+      };
+      const ips = [VICTIM[4], VICTIM[6]];
+      const target = { ips, protocols: ['icmp'], direction: 'ingress' as const };
+      const limit = entryOf({ action: 'rate_limit', target, criteria });
+      // Neighbour discovery is done first, because pings that wait for it arrive before any of them is answered.
+      for (const ip of ips) answered(world.attacker, ip);
+      const backend = backendIn(world.victim);
+      await backend.restore([limit], Date.now());
+      const inward = ips.map((ip) => answered(world.attacker, ip));
+      const outward = answered(world.victim, OTHER);
+      await backend.clear();
+      expect({ inward, outward }).toEqual({ inward: [1, 1], outward: SENT });
     },
   );
 

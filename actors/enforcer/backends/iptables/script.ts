@@ -134,6 +134,13 @@ const setRules = (set: SetSpec): readonly string[] => {
   return [`-A ${CHAIN}-${chain} ${matchOf(set, side)} -j ${endingOf(set)}`];
 };
 
+/** Conntrack takes a series of pings for a connection as soon as one is answered, so its requests must still meet the limits. */
+const establishedMatches = (family: Family): readonly string[] => [
+  `! -p ${family === 4 ? 'icmp' : 'icmpv6'} -m conntrack --ctstate ESTABLISHED`,
+  '-m conntrack --ctstate ESTABLISHED --ctdir REPLY',
+  '-m conntrack --ctstate RELATED',
+];
+
 const hookRules = (
   hook: Hook,
   family: Family,
@@ -141,7 +148,7 @@ const hookRules = (
   passing: readonly string[],
 ): readonly string[] => {
   const chain = `-A ${CHAIN}-${hook}`;
-  const established = `${chain} -m conntrack --ctstate ESTABLISHED,RELATED -j RETURN`;
+  const established = establishedMatches(family).map((match) => `${chain} ${match} -j RETURN`);
   const learning = `${chain} ${learningRule(family)}`;
   const passes = passing.map((match) => `${chain} ${match} -j RETURN`);
   const discovery = family === 6 ? DISCOVERY.map((type) => `-p icmpv6 --icmpv6-type ${type}`) : [];
@@ -150,7 +157,7 @@ const hookRules = (
     // Neighbour discovery across a bridge passes this hook. A routed packet has a lower hop limit by now, so policies still stop it.
     const bridged = discovery.map((match) => `${chain} ${match} -m hl --hl-eq 255 -j RETURN`);
     const limits = jumps.map((jump) => `${jump}-LIMIT`);
-    return [...bridged, ...jumps, learning, established, ...passes, ...limits];
+    return [...bridged, ...jumps, learning, ...established, ...passes, ...limits];
   }
   const inward = hook === 'INPUT';
   const rules = [`${chain} ${inward ? '-i' : '-o'} lo -j RETURN`];
@@ -163,7 +170,7 @@ const hookRules = (
     }
   }
   const jump = `${chain} -j ${CHAIN}-${inward ? 'IN' : 'OUT'}`;
-  rules.push(jump, ...(inward ? [learning] : []), established);
+  rules.push(jump, ...(inward ? [learning] : []), ...established);
   if (inward && proxyOptions !== undefined) rules.push(`${chain} -p tcp -j ${CHAIN}-PROXY`);
   rules.push(...(inward ? passes : []), `${jump}-LIMIT`);
   return rules;

@@ -53,6 +53,13 @@ const rulesOf = (set: SetSpec, all: readonly SetSpec[]): readonly string[] => {
     : [blockingRule(set)];
 };
 
+/** Conntrack takes a series of pings for a connection as soon as one is answered, so its requests must still meet the limits. */
+const ESTABLISHED: readonly string[] = [
+  'ct state established meta l4proto != { 1, 58 } accept',
+  'ct state established ct direction reply accept',
+  'ct state related accept',
+];
+
 const hookRules = (
   hook: 'input' | 'forward' | 'output',
   failsafe: readonly FailsafePorts[],
@@ -82,7 +89,7 @@ const hookRules = (
     stages.flatMap((stage) => directions.map((one) => `jump ${one}_${stage}`));
   rules.push(...jumps(BLOCKING));
   if (hook !== 'output') rules.push(...LEARNING);
-  rules.push('ct state established,related accept');
+  rules.push(...ESTABLISHED);
   if (hook === 'input' && isProxied) rules.push(`jump ${PROXY_CHAIN}`);
   rules.push(...jumps(LIMITING));
   return rules.map((rule) => `add rule ${chain} ${rule}`);
