@@ -85,6 +85,30 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     },
   );
 
+  test.each(KINDS)(
+    'with $name, senders share the budget of an egress limit although an ingress limit has the same target',
+    async ({ backend: backendIn }) => {
+      const backend = backendIn(world.gateway!);
+      const limitOf = (direction: 'ingress' | 'egress', packets: number) =>
+        entryOf({
+          action: 'rate_limit',
+          criteria: { ...criteria, attempts_per_window: packets },
+          target: { ips: [VICTIM[4]], direction },
+        });
+      await backend.restore([limitOf('ingress', SENT), limitOf('egress', SENT + 1)], Date.now());
+      const from = (host: number): Promise<number> =>
+        arrivals(
+          world.attacker,
+          world.victim,
+          { from: attackers(4, host), to: VICTIM[4], port: PORT },
+          SENT,
+        );
+      const arrived = [await from(4), await from(5)];
+      await backend.clear();
+      expect(arrived).toEqual([SENT, 1]);
+    },
+  );
+
   test('with nftables, a network that is blocked inside another refills no budget of a limit', async () => {
     const backend = KINDS[0]!.backend(world.gateway!);
     const blockOf = (cidr: string, ttlMs: number) => entryOf({ target: { cidrs: [cidr] }, ttlMs });

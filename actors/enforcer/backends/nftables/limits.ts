@@ -53,22 +53,25 @@ export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly 
     `add chain ${OURS} ${name}_own`,
     `add rule ${OURS} ${name}_own ${countStranger(family, own)}`,
     ...meterRules(set, { name: `m_${name}_own`, side: own }, `${name}_own`, end),
-    // This rule goes to the top, because the limit on a victim accepts what it does not drop.
+    // This rule goes to the top, because a packet that passes the limit on a victim leaves the chain.
     `insert rule ${OURS} ${direction}_${stage} ${matchOf(set, own)} jump ${name}_own`,
   ];
   if (direction === 'out') return rules;
-  const pass = effect.dryRun ? 'return' : 'accept';
+  const toVictim = `add rule ${OURS} in_${stage} ${matchOf(set, 'daddr')}`;
+  const source = addressField(family, 'saddr');
+  const isStranger = `${source} != @${clientsOf(family)}`;
+  const others = exempt === undefined ? '' : ` ${source} != @${exempt.name}`;
+  // With `goto`, a packet that passes meets no other limit on a victim, but on a gateway it still meets the outbound limits.
+  const enter = effect.dryRun ? 'jump' : 'goto';
   return [
     ...rules,
     `add chain ${OURS} ${name}_victim`,
-    ...(exempt === undefined
-      ? []
-      : [`add rule ${OURS} ${name}_victim ${matchOf(exempt, 'saddr')} ${pass}`]),
-    `add rule ${OURS} ${name}_victim ${addressField(family, 'saddr')} @${clientsOf(family)} return`,
     `add rule ${OURS} ${name}_victim ${countStranger(family, 'daddr')}`,
     unaskedAnswers(`${name}_victim`, end),
     ...meterRules(set, { name: `m_${name}_victim`, side: 'saddr' }, `${name}_victim`, end),
-    ...(effect.dryRun ? [] : [`add rule ${OURS} ${name}_victim accept`]),
-    `add rule ${OURS} ${direction}_${stage} ${matchOf(set, 'daddr')} jump ${name}_victim`,
+    ...(exempt === undefined || effect.dryRun
+      ? []
+      : [`${toVictim} ${matchOf(exempt, 'saddr')} accept`]),
+    `${toVictim} ${isStranger}${others} ${enter} ${name}_victim`,
   ];
 };
