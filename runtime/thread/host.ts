@@ -4,6 +4,7 @@
  */
 import { unixMs } from '#native/clock.ts';
 import { isDiskRefusal } from '#native/disk-refusal.ts';
+import type { LogFields } from '../actor.ts';
 import { type Crash, TELLS_UNHANDLED } from '../events.ts';
 import { type Dump, dumpOf } from '../flight/report.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
@@ -80,6 +81,13 @@ const portable = (value: unknown): unknown => {
   }
 };
 
+/** The main thread lists the fields of each line. It would throw on null, and make a field of each character or byte. */
+const fieldsOf = (given: unknown): LogFields => {
+  if (given === undefined || given === null) return {};
+  const isRecord = typeof given === 'object' && !ArrayBuffer.isView(given);
+  return isRecord ? (given as LogFields) : { value: given };
+};
+
 const postLine = (
   post: (event: ThreadEvent) => void,
   line: ThreadEvent & { kind: 'log' },
@@ -98,11 +106,13 @@ const logTo = (post: (event: ThreadEvent) => void): Host['log'] => {
     ...{ debug: everySecond(), info: everySecond() },
     ...{ warn: everySecond(), error: everySecond() },
   };
-  return ({ path, metrics }, level, text, fields = {}) => {
+  return ({ path, metrics }, level, text, fields) => {
     const atMs = unixMs();
     const count = lines[level](atMs);
-    const line = { kind: 'log', path, level, text, fields, atMs } as const;
-    if (count <= LINES_A_SECOND) return postLine(post, line);
+    const line = { kind: 'log', path, level, atMs } as const;
+    if (count <= LINES_A_SECOND) {
+      return postLine(post, { ...line, text: thrownText(text), fields: fieldsOf(fields) });
+    }
     metrics.count('log_lines_left_out', 1);
     if (count > LINES_A_SECOND + 1) return;
     const notice = `more than ${LINES_A_SECOND} lines in a second: the rest is left out`;
