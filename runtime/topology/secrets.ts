@@ -49,23 +49,43 @@ export const entriesShown = (
 const DEPTH_MAX = 8;
 const BYTES_SHOWN = 64;
 
-/**
- * The value as it may be shown; `name` is the last word of its path. Empty secrets stay empty. An error
- * becomes its message, bytes become hexadecimal, what is nested deeper than 8 is left out.
- */
-export const redact = (value: unknown, name = '', depth = 0): unknown => {
-  if (depth > DEPTH_MAX) return '...';
+/** Objects that refer to each other are reached along many paths: 1,000 of them along 10¹² within the greatest depth. */
+const VALUES_MAX = 100_000;
+
+type Walk = { readonly above: object[]; left: number };
+
+const shown = (value: unknown, name: string, walk: Walk): unknown => {
+  if (walk.above.length > DEPTH_MAX) return '...';
   if (isSecret(name) && value !== '' && value !== null && value !== undefined) return MASK;
   if (typeof value === 'string') return masked(value);
   if (value instanceof Error) return masked(value.message);
   if (value instanceof Uint8Array)
     return Buffer.from(value.subarray(0, BYTES_SHOWN)).toString('hex');
-  if (Array.isArray(value)) return value.map((one) => redact(one, '', depth + 1));
   if (value === null || typeof value !== 'object') return value;
-  return Object.fromEntries(
-    entriesShown(value, name).map(([key, one]) => [key, redact(one, key, depth + 1)]),
-  );
+  if (walk.above.includes(value)) return '[circular]';
+  if (walk.left <= 0) return '...';
+  walk.above.push(value);
+  const inner = inside(value, name, walk);
+  walk.above.pop();
+  return inner;
 };
+
+const inside = (value: object, name: string, walk: Walk): unknown => {
+  if (Array.isArray(value)) {
+    walk.left -= value.length;
+    return value.map((one) => shown(one, '', walk));
+  }
+  const entries = entriesShown(value, name);
+  walk.left -= entries.length;
+  return Object.fromEntries(entries.map(([key, one]) => [key, shown(one, key, walk)]));
+};
+
+/**
+ * The value as it may be shown; `name` is the last word of its path. Empty secrets stay empty. An error becomes its message, and bytes
+ * become hexadecimal. What is nested deeper than 8 is left out, as are all objects after the first 100,000 values.
+ */
+export const redact = (value: unknown, name = ''): unknown =>
+  shown(value, name, { above: [], left: VALUES_MAX });
 
 const BEARER = /\b(bearer|basic)\s+[\w+/=.~-]{8,}/gi;
 const NAMED =

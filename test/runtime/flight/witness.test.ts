@@ -5,7 +5,7 @@ import type { Crash } from '#runtime/events.ts';
 import { crashFolder, REPORTS_MAX } from '#runtime/flight/crash-files.ts';
 import { parseReport, replayDump } from '#runtime/flight/replay.ts';
 import type { CrashReport, Dump } from '#runtime/flight/report.ts';
-import { openWitness, replayOf, type Told } from '#runtime/flight/witness.ts';
+import { openWitness, replayOf, type Said, type Told } from '#runtime/flight/witness.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import fragile from './fixtures/fragile.ts';
@@ -143,4 +143,35 @@ test('a crash while no file can be opened costs its report, and not the node', a
   await one.settled();
   expect(one.told).toMatchObject([{ level: 'error', text: expect.stringContaining('EMFILE') }]);
   expect(one.missed()).toBe(1);
+});
+
+const reportAfter = async (said: Pick<Said, 'text' | 'fields'>): Promise<CrashReport> => {
+  mkdirSync(made.path, { recursive: true });
+  const one = witness(made.path);
+  one.log({ path: crash.path, level: 'info', atMs: 1, ...said });
+  one.crashed(crash, undefined, 1000);
+  await one.settled();
+  const [file] = readdirSync(crashFolder(made.path));
+  return parseReport(readFileSync(path.join(crashFolder(made.path), file!), 'utf8'));
+};
+
+test('a logged order whose items refer back to it is written once', async () => {
+  const order = { items: [] as object[] };
+  order.items.push({ order }, { order });
+  const { log } = await reportAfter({ text: 'paid', fields: { order } });
+  expect(log[0]!.text).toBe(
+    'paid {"order":{"items":[{"order":"[circular]"},{"order":"[circular]"}]}}',
+  );
+});
+
+test('logged objects that all refer to each other are not followed along every path', async () => {
+  let reads = 0;
+  const all: object[] = Array.from({ length: 40 }, () => ({
+    get peers() {
+      reads++;
+      return [...all];
+    },
+  }));
+  await reportAfter({ text: 'met', fields: { peer: all[0] } });
+  expect(reads).toBeLessThan(10_000);
 });
