@@ -20,7 +20,7 @@ const NUMBERS_SHOWN = 8;
 
 type Walk = { readonly bounds: Bounds; readonly above: object[]; left: number };
 
-const cut = (text: string, most: number): string =>
+export const cut = (text: string, most: number): string =>
   text.length > most ? `${text.slice(0, most)}… (${text.length})` : text;
 
 const bytesText = (bytes: Uint8Array): string => {

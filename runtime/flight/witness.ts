@@ -8,6 +8,7 @@ import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { LogFields } from '../actor.ts';
 import { quoted } from '../cli/shell-words.ts';
+import { cut } from '../control/bounded.ts';
 import type { Crash } from '../events.ts';
 import { packageVersion } from '../package-version.ts';
 import { redact } from '../topology/secrets.ts';
@@ -22,6 +23,8 @@ import {
 } from './report.ts';
 
 const LINES_MAX = 50;
+/** Characters of a line. All lines must fit into a report, which otherwise leaves out the state and the message. */
+const LINE_MAX = 10_000;
 
 export type Told = { readonly level: 'warn' | 'error'; readonly text: string };
 
@@ -88,7 +91,7 @@ export const openWitness = (
     log: ({ path, atMs, level, text, fields }) => {
       const known = lines.get(path) ?? [];
       const more = Object.keys(fields).length === 0 ? '' : ` ${fieldsText(fields)}`;
-      known.push({ atMs, level, text: String(redact(text)) + more });
+      known.push({ atMs, level, text: cut(String(redact(text)) + more, LINE_MAX) });
       if (known.length > LINES_MAX) known.shift();
       lines.set(path, known);
     },

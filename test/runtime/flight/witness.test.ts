@@ -175,3 +175,8 @@ test('logged objects that all refer to each other are not followed along every p
   await reportAfter({ text: 'met', fields: { peer: all[0] } });
   expect(reads).toBeLessThan(10_000);
 });
+
+test('a long log line is shortened, so that the report has room for what a replay needs', async () => {
+  const { log } = await reportAfter({ text: 'got', fields: { body: 'x'.repeat(200_000) } });
+  expect(log[0]!.text).toMatch(/^got \{"body":"x{9987}… \(200015\)$/);
+});
