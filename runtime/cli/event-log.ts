@@ -3,6 +3,7 @@
 import { unreachable } from '#proto/result.ts';
 import type { LogFields, LogLevel } from '#runtime/actor.ts';
 import { type RuntimeEvent, whyEscalated } from '#runtime/events.ts';
+import { inspected } from '#runtime/system/as-error.ts';
 
 export type LogLine = {
   readonly level: LogLevel;
@@ -33,7 +34,8 @@ const ofSignal = (event: RuntimeEvent & { readonly kind: 'signal' }): LogLine =>
     case 'notice':
       return line('info', path, said.text, { topic: said.topic });
     default:
-      return unreachable(said);
+      // An actor in plain JavaScript may signal anything.
+      return line('warn', path, `unknown signal: ${inspected(said satisfies never)}`);
   }
 };
 

@@ -1,8 +1,11 @@
 /** What the system remembers of its events: bounded lists of notices and dead letters, and the newest facts. */
+import { cut } from '../control/bounded.ts';
 import type { DeadLetter, Notice } from '../events.ts';
 
 const NOTICES_MAX = 100;
 const LETTERS_MAX = 200;
+/** Characters of a fact or a notice. All notices together must fit into one answer of the control socket, which has 16 MiB. */
+const TEXT_MAX = 65_536;
 
 export type Facts = { readonly [path: string]: { readonly [name: string]: string } };
 
@@ -25,11 +28,11 @@ export const openRecord = (): SystemRecord => {
   const newest: DeadLetter[] = [];
   return {
     fact: (path, name, value) => {
-      facts[path] = { ...facts[path], [name]: value };
+      facts[path] = { ...facts[path], [name]: cut(value, TEXT_MAX) };
     },
     forget: (path) => void delete facts[path],
     notice: (notice) => {
-      notices.push(notice);
+      notices.push({ ...notice, text: cut(notice.text, TEXT_MAX) });
       if (notices.length > NOTICES_MAX) notices.shift();
     },
     letter: (letter) => {

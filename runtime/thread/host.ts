@@ -4,7 +4,7 @@
  */
 import { unixMs } from '#native/clock.ts';
 import { isDiskRefusal } from '#native/disk-refusal.ts';
-import type { LogFields } from '../actor.ts';
+import type { LogFields, SystemEvent } from '../actor.ts';
 import { type Crash, TELLS_UNHANDLED } from '../events.ts';
 import { type Dump, dumpOf } from '../flight/report.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
@@ -120,6 +120,21 @@ const logTo = (post: (event: ThreadEvent) => void): Host['log'] => {
   };
 };
 
+/** The main thread keeps these fields and writes them as text and as JSON, where no supervisor would catch an error. */
+const signalOf = (event: SystemEvent): SystemEvent => {
+  switch (event?.kind) {
+    case 'fact':
+      return { ...event, name: thrownText(event.name), value: thrownText(event.value) };
+    case 'notice':
+      return { ...event, topic: thrownText(event.topic), text: thrownText(event.text) };
+    case 'failed':
+      return { ...event, text: thrownText(event.text) };
+    default:
+      if (event !== undefined && event !== null) return event;
+      throw new TypeError("fx.signal needs an event, such as { kind: 'ready' }");
+  }
+};
+
 /** Counts dead letters, reports them up to the rate limit, and logs an explanation if the cause is a common mistake. */
 const lettersTo = (
   places: readonly ActorPlace[],
@@ -204,7 +219,7 @@ export const hostOf = (
     dead,
     // Signals have no rate limit, because each one matters and they are rare.
     signal: ({ index: actor }, event) =>
-      outside.post({ kind: 'signal', actor, event, atMs: unixMs() }),
+      outside.post({ kind: 'signal', actor, event: signalOf(event), atMs: unixMs() }),
     log,
     crash: (mailbox, kind, error) => {
       if (mailbox.closed || shell().stopped) return;

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { logLine } from '#runtime/cli/event-log.ts';
 import { address, type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -57,4 +58,35 @@ test('a log line may have any text, and anything in the place of its fields', as
     ['{ toString: 1 }', {}],
     ['http://shop.test/', {}],
   ]);
+});
+
+const crashOf = (name: string) =>
+  until(() => seen.flatMap((e) => (e.kind === 'crash' && e.crash.path === name ? e.crash : []))[0]);
+
+test('facts and notices are kept as short texts, and every signal makes a log line', async () => {
+  await run(
+    'signals',
+    `const odd = JSON.parse('{"toString":1}');
+    fx.signal({ kind: 'fact', name: 'cents', value: 5n });
+    fx.signal({ kind: 'fact', name: odd, value: odd });
+    fx.signal({ kind: 'notice', topic: 5n, text: odd });
+    fx.signal({ kind: 'notice', topic: 'body', text: 'x'.repeat(200_000) });
+    fx.signal({ kind: 'failed', text: odd });
+    fx.signal({ kind: 'mine' });
+    fx.log('info', 'done');`,
+  );
+  await until(() => linesOf('signals')[0]);
+  const odd = '{ toString: 1 }';
+  expect(system.facts().signals).toEqual({ cents: '5', [odd]: odd });
+  expect(system.notices()).toMatchObject([
+    { topic: '5', text: odd },
+    { text: expect.stringMatching(/^x+… \(200000\)$/) },
+  ]);
+  const texts = seen.filter(({ kind }) => kind === 'signal').map((event) => logLine(event).text);
+  expect(texts.slice(-2)).toEqual([odd, "unknown signal: { kind: 'mine' }"]);
+});
+
+test('a signal that is missing crashes only its actor', async () => {
+  await run('no-signal', 'fx.signal();');
+  expect((await crashOf('no-signal')).error).toMatch(/^fx.signal needs an event/);
 });
