@@ -180,7 +180,7 @@ export const treeOf = (
       mailboxDepth: n.depth,
       mailboxDepthMax: n.depthMax,
       ...(n.suspended ? { suspended: true as const } : {}),
-      ...(facts[own] === undefined ? {} : { facts: facts[own] }),
+      ...(Object.hasOwn(facts, own) ? { facts: facts[own]! } : {}),
       gauges: n.gauges,
     };
   });

@@ -90,3 +90,8 @@ test('a signal that is missing crashes only its actor', async () => {
   await run('no-signal', 'fx.signal();');
   expect((await crashOf('no-signal')).error).toMatch(/^fx.signal needs an event/);
 });
+
+test('an actor may be named like a member of every object', async () => {
+  await run('constructor', '');
+  expect(() => structuredClone(system.tree())).not.toThrow();
+});
