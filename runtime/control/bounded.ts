@@ -91,13 +91,30 @@ function* named(map: ReadonlyMap<unknown, unknown>): Generator<readonly [string,
   for (const [key, value] of map) yield [keyOf(key), value];
 }
 
+const fieldOf = (value: object, key: string): unknown => {
+  try {
+    return (value as Record<string, unknown>)[key];
+  } catch {
+    return '[its getter throws]';
+  }
+};
+
+const entriesOf = (value: object, name: string): ReturnType<typeof entriesShown> => {
+  try {
+    return entriesShown(value, name);
+  } catch {
+    const fields = Object.keys(value).map((key) => [key, fieldOf(value, key)]);
+    return entriesShown(Object.fromEntries(fields), name);
+  }
+};
+
 const inside = (value: object, name: string, walk: Walk): unknown => {
   if (Array.isArray(value)) return list(value, value.length, walk);
   if (value instanceof Set) return list(value, value.size, walk);
   if (value instanceof Map) {
     return record(named(value), value.size, walk);
   }
-  const entries = entriesShown(value, name);
+  const entries = entriesOf(value, name);
   return record(entries, entries.length, walk);
 };
 

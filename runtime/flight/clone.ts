@@ -10,7 +10,11 @@ export type CloneLimits = {
 };
 
 /** Why the state cannot be copied. Shown in the report. */
-export type Uncloneable = 'too large' | 'an object of a class' | 'hidden in functions';
+export type Uncloneable =
+  | 'too large'
+  | 'an object of a class'
+  | 'hidden in functions'
+  | 'a getter throws';
 
 export type Cloned =
   /** `share` says how near the state is to the limits, from 0 to 1. */
@@ -62,6 +66,15 @@ const copyBytes = (view: ArrayBufferView): ArrayBufferView => {
   return (view as Uint8Array).slice();
 };
 
+/** A getter may throw in states in which the core does not use it, such as `first` of an empty queue. */
+const entriesOf = (value: object): [string, unknown][] | undefined => {
+  try {
+    return Object.entries(value);
+  } catch {
+    return undefined;
+  }
+};
+
 const copyInside = (value: object, walk: Walk): unknown => {
   const keep = <T extends object>(copy: T): T => {
     walk.copies.set(value, copy);
@@ -99,7 +112,8 @@ const copyInside = (value: object, walk: Walk): unknown => {
     return keep(value.slice(0));
   }
   if (!isPlain(value)) throw new Refusal('an object of a class');
-  const entries = Object.entries(value);
+  const entries = entriesOf(value);
+  if (entries === undefined) throw new Refusal('a getter throws');
   counted(walk, entries.length);
   const copy = keep<Record<string, unknown>>(Object.create(Object.getPrototypeOf(value) as object));
   for (const [key, one] of entries) setOwn(copy, key, copyOf(one, walk));
@@ -139,7 +153,7 @@ export const hidesState = (one: unknown, other: unknown, above = new Set<unknown
   if (typeof other !== 'object' || other === null || above.has(one)) return false;
   above.add(one);
   if (one instanceof Map || one instanceof Set || ArrayBuffer.isView(one)) return false;
-  return Object.entries(one).some(([key, value]) =>
+  return (entriesOf(one) ?? []).some(([key, value]) =>
     hidesState(value, (other as Record<string, unknown>)[key], above),
   );
 };

@@ -72,3 +72,13 @@ test('a typed array is not walked to show its first numbers', () => {
   numbers[Symbol.iterator] = () => expect.unreachable();
   expect(show(numbers)).toBe('Float64Array(100) 0 0 0 0 0 0 0 0 …');
 });
+
+test('a getter that throws hides only its own field', () => {
+  const queue = {
+    items: [] as { id: number }[],
+    get next() {
+      return this.items[0]!.id;
+    },
+  };
+  expect(show(queue)).toEqual({ items: [], next: '[its getter throws]' });
+});

@@ -150,3 +150,17 @@ test.each([
   expect(others.reduce((sum, copies) => sum + copies)).toBeLessThanOrEqual(40 + others.length);
   expect(small).toBeGreaterThan(30);
 });
+
+test.each([0, 1])('a getter that throws does not crash a state that began with %i items', (n) => {
+  const init = () => ({
+    items: Array.from({ length: n }, () => ({ id: 1 })),
+    get next() {
+      return this.items[0]!.id;
+    },
+  });
+  const flight = new FlightRecorder({ ...fragile, core: { init, step: () => {} } }, config, 4);
+  const state = init();
+  state.items.pop();
+  for (let k = 0; k < 6; k++) flight.keep(add(k), state);
+  expect(flight.before()).toEqual({ known: false, why: 'it cannot be copied: a getter throws' });
+});
