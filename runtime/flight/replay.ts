@@ -4,7 +4,7 @@ import { inSources } from '../bundle/stacks.ts';
 import type { Message } from '../mailbox/message.ts';
 import { placed } from '../own-place.ts';
 import type { Recorded } from '../recorder.ts';
-import { NO_TEXT, thrownText } from '../system/as-error.ts';
+import { errorTexts, NO_TEXT } from '../system/as-error.ts';
 import { decodeValue, type Supply } from './encode.ts';
 import { functionAt } from './functions.ts';
 import { replayEffects } from './replay-effects.ts';
@@ -83,9 +83,8 @@ export const replayDump = (
     if (dump.phase === 'step') core.step(state, message, fx, dump.atMs);
     else if (dump.phase !== 'io') core[dump.phase]?.(state, fx, dump.atMs);
   } catch (error) {
-    const known = error instanceof Error;
-    const [name, text] = known ? [error.name, error.message] : ['', thrownText(error)];
-    thrown = { name, message: text, stack: known ? inSources(error.stack ?? '') : '' };
+    const texts = errorTexts(error);
+    thrown = { ...texts, stack: inSources(texts.stack) };
   }
   const { error } = dump;
   // The reports of earlier releases have the same text for every plain object.

@@ -5,7 +5,7 @@
 import { bounded } from '../control/bounded.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import type { OwnPlace } from '../own-place.ts';
-import { thrownText } from '../system/as-error.ts';
+import { errorTexts } from '../system/as-error.ts';
 import { redact } from '../topology/secrets.ts';
 import { textOf } from '../trace/tap.ts';
 import { type Encoded, encodeValue } from './encode.ts';
@@ -71,11 +71,6 @@ export type CrashReport = {
   readonly stack: string;
 };
 
-const errorOf = (error: unknown): Dump['error'] =>
-  error instanceof Error
-    ? { name: error.name, message: error.message, stack: error.stack ?? '' }
-    : { name: '', message: thrownText(error), stack: '' };
-
 type States = Pick<Dump, 'stateIs' | 'why' | 'state'>;
 
 const statesOf = (mailbox: ActorContext): States => {
@@ -120,7 +115,7 @@ const dumped = (mailbox: ActorContext, kind: string, error: unknown): Dump => {
     phase,
     message: phase === 'step' ? encodeValue(last!.message) : null,
     atMs: last?.atMs ?? mailbox.atMs,
-    error: errorOf(error),
+    error: errorTexts(error),
     ...states,
     messages: shown.map(({ message, atMs }) => ({
       atMs,

@@ -15,6 +15,7 @@ import type {
   ServiceKey,
   SystemEvent,
 } from '../actor.ts';
+import { thrownText } from '../system/as-error.ts';
 import type { StartedLine } from '../system/thread.ts';
 import { parseTraceparent } from '../trace/context.ts';
 import { CAUSE } from '../trace/ring.ts';
@@ -250,7 +251,7 @@ export class Sink {
 
   stop(what: 'normal' | 'halt' | Address, text = ''): void {
     if (typeof what === 'object') this.starting.stop(what);
-    else this.mailbox.ending ??= { reason: what, text };
+    else this.mailbox.ending ??= { reason: what, text: thrownText(text) };
   }
 
   start(of: Address, child: StartedLine, resume: Message): void {

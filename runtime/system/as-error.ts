@@ -28,3 +28,16 @@ export const thrownText = (fault: unknown): string => {
   }
   return inspected(fault);
 };
+
+export type ErrorTexts = {
+  readonly name: string;
+  readonly message: string;
+  readonly stack: string;
+};
+
+/** The parts of an Error may be anything too, for example after `Object.assign(error, response)`. */
+export const errorTexts = (fault: unknown): ErrorTexts => {
+  if (!(fault instanceof Error)) return { name: '', message: thrownText(fault), stack: '' };
+  const { name, message, stack } = fault;
+  return { name: thrownText(name), message: thrownText(message), stack: thrownText(stack ?? '') };
+};

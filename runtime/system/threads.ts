@@ -21,7 +21,7 @@ import { heapLimits } from '../thread/heaps.ts';
 import { crashReason } from '../thread/host.ts';
 import { withDeadline } from '../thread/port.ts';
 import { onPosts } from '../thread/posts.ts';
-import { asError } from './as-error.ts';
+import { asError, errorTexts, thrownText } from './as-error.ts';
 import type { MainControl, Remote, ThreadControl, ThreadEvent, ThreadSetup } from './thread.ts';
 import { firstStack } from './whereabouts.ts';
 
@@ -163,10 +163,11 @@ const namingSources = (event: ThreadEvent): ThreadEvent => {
 
 /** Describes what a thread has thrown without catching it. */
 const failureOf = (fault: unknown): Omit<ThreadExit, 'why'> => {
-  const { code, name, message, stack = '' } = asError(fault);
+  const known = asError(fault);
+  const { name, message, stack } = errorTexts(known);
   // Of a DOMException, such as the timeout of a `fetch`, Node passes on only the stack.
   const isBare = message === '' && stack !== '';
-  const error = isBare ? stack.split('\n')[0]! : `${code ?? name}: ${message}`;
+  const error = isBare ? stack.split('\n')[0]! : `${thrownText(known.code ?? name)}: ${message}`;
   return { error, stack: inSources(stack), reason: crashReason(fault) };
 };
 

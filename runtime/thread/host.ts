@@ -12,16 +12,16 @@ import { isOpen, openAsksOf } from '../mailbox/asks.ts';
 import type { Host } from '../mailbox/host.ts';
 import { PROGRAM, ProgramQuestions } from '../mailbox/program-questions.ts';
 import { undeclaredCheck } from '../mailbox/undeclared.ts';
-import { thrownText } from '../system/as-error.ts';
+import { errorTexts, thrownText } from '../system/as-error.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import type { Seed, ThreadEvent } from '../system/thread.ts';
 import type { Machine, Shell } from './shell.ts';
 
 /** Error and stack of whatever was thrown. */
-export const thrown = (error: unknown): { readonly error: string; readonly stack: string } =>
-  error instanceof Error
-    ? { error: error.message, stack: error.stack ?? '' }
-    : { error: thrownText(error), stack: '' };
+export const thrown = (error: unknown): { readonly error: string; readonly stack: string } => {
+  const { message, stack } = errorTexts(error);
+  return { error: message, stack };
+};
 
 export const logFailedClose = (host: Host, actor: ActorContext, error: unknown): void =>
   host.log(actor, 'error', 'closing failed', thrown(error));

@@ -52,13 +52,17 @@ const BYTES_SHOWN = 64;
 /** Objects that refer to each other are reached along many paths: 1,000 of them along 10¹² within the greatest depth. */
 const VALUES_MAX = 100_000;
 
+/** A message may have been overwritten with any value. Of an object only the type is shown, because its text could hold secrets. */
+const messageOf = ({ message }: { readonly message: unknown }): string =>
+  Object(message) === message ? Object.prototype.toString.call(message) : String(message);
+
 type Walk = { readonly above: object[]; left: number };
 
 const shown = (value: unknown, name: string, walk: Walk): unknown => {
   if (walk.above.length > DEPTH_MAX) return '...';
   if (isSecret(name) && value !== '' && value !== null && value !== undefined) return MASK;
   if (typeof value === 'string') return masked(value);
-  if (value instanceof Error) return masked(value.message);
+  if (value instanceof Error) return masked(messageOf(value));
   if (value instanceof Uint8Array)
     return Buffer.from(value.subarray(0, BYTES_SHOWN)).toString('hex');
   if (value === null || typeof value !== 'object') return value;

@@ -82,3 +82,7 @@ test('a getter that throws hides only its own field', () => {
   };
   expect(show(queue)).toEqual({ items: [], next: '[its getter throws]' });
 });
+
+test('an error is shown although its message is no text', () => {
+  expect(show(Object.assign(new Error(), { message: undefined }))).toBe('Error: undefined');
+});

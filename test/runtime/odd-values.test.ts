@@ -95,3 +95,19 @@ test('an actor may be named like a member of every object', async () => {
   await run('constructor', '');
   expect(() => structuredClone(system.tree())).not.toThrow();
 });
+
+test('an error whose parts are no text is reported, and its thread goes on', async () => {
+  const parts = '{ name: 5n, message: { status: 503, retry() {} }, stack: 7 }';
+  await run('throws', `throw Object.assign(new Error(), ${parts});`);
+  expect(await crashOf('throws')).toMatchObject({
+    kind: 'go',
+    error: expect.stringContaining('status: 503'),
+  });
+  expect(await until(() => linesOf('throws')[0]?.text)).toMatch(/^crash report: /);
+});
+
+test('the reason for a stop may be an error that is no text and cannot be cloned', async () => {
+  await run('stops', "fx.stop('halt', new Error('refused', { cause: { retry() {} } }));");
+  const isEnd = (event: RuntimeEvent): boolean => event.kind === 'ended' && event.path === 'stops';
+  expect(await until(() => seen.find(isEnd))).toMatchObject({ reason: 'halt' });
+});
