@@ -6,6 +6,7 @@ import { inspect } from 'node:util';
 import { type Bounds, bounded } from '../control/bounded.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import type { Message } from '../mailbox/message.ts';
+import { thrownText } from '../system/as-error.ts';
 import { spanIdOf, traceIdOf } from './context.ts';
 import { CAUSES, type Cause, type SpanContext } from './ring.ts';
 
@@ -51,6 +52,8 @@ export type TapLine = {
  */
 export const innerKind = (message: Message): string => {
   const { kind, message: inner } = message as Message & { readonly message?: unknown };
+  // Nothing checks the messages that an actor sends to itself, and they work without a kind while nobody traces them.
+  if (typeof kind !== 'string') return thrownText(kind);
   if (kind.charCodeAt(0) === 0) return `(${kind.slice(1)})`;
   if (typeof inner !== 'object' || inner === null) return kind;
   const { kind: second } = inner as { readonly kind?: unknown };

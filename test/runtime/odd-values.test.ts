@@ -111,3 +111,12 @@ test('the reason for a stop may be an error that is no text and cannot be cloned
   const isEnd = (event: RuntimeEvent): boolean => event.kind === 'ended' && event.path === 'stops';
   expect(await until(() => seen.find(isEnd))).toMatchObject({ reason: 'halt' });
 });
+
+test('a trace does not crash an actor whose own messages have no kind', async () => {
+  const tap = await system.inside.openTap({ perSecondMax: 10 });
+  await run('kindless', "fx.after(0, { type: 'tick' });");
+  const isCrashed = () => seen.some((e) => e.kind === 'crash' && e.crash.path === 'kindless');
+  await until(() => linesOf('kindless').length > 0 || isCrashed());
+  await system.inside.closeTap(tap);
+  expect(isCrashed()).toBe(false);
+});
