@@ -134,7 +134,13 @@ export const writeMetrics = (memory: SharedArrayBuffer): MetricsWriter => {
     gauge: (name, value) => {
       values[slot(name, 'gauge')] = value;
     },
-    emit: (name, value) => (isDistributed(name) ? observe(name, value) : count(name, value)),
+    emit: (name, given) => {
+      const value = Number(given);
+      // A sum outlives its actor's restarts, so one NaN or infinity would stay in it until the process ends.
+      if (!Number.isFinite(value)) return;
+      if (isDistributed(name)) observe(name, value);
+      else count(name, value);
+    },
   };
 };
 

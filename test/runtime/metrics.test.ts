@@ -168,3 +168,15 @@ test('an exported bucket counts exactly the observations at or below its bound',
     expect(bounds.map(atMost)).toEqual(bounds.map((_, k) => 2 * k + 1));
   }
 });
+
+test('a value that is no finite number does not spoil a counter or a sum for good', () => {
+  const m = memory();
+  const w = writeMetrics(m);
+  for (const value of [1, 0 / 0, 1 / 0, undefined, '2', 3n]) {
+    w.emit('orders', value as number);
+    w.emit('hit_ratio', value as number);
+  }
+  const { counters, distributions } = readMetrics(m);
+  expect(counters).toEqual({ orders: 6 });
+  expect(distributions.hit_ratio).toMatchObject({ count: 3, sum: 6 });
+});
