@@ -95,10 +95,14 @@ export type MetricsWriter = {
 /** Used by the thread that writes. A new incarnation continues the counters of the one before. */
 export const writeMetrics = (memory: SharedArrayBuffer): MetricsWriter => {
   const m = layout(memory);
-  const slots = new Map(readEntries(m).map((e) => [e.name, e.at]));
+  const slots = new Map(readEntries(m).map((e) => [e.name, e]));
   const slot = (name: string, kind: MetricKind): number => {
     const known = slots.get(name);
-    if (known !== undefined) return known;
+    if (known !== undefined) {
+      if (kind !== 'distribution' || known.kind === kind) return known.at;
+      // A distribution has many values, which would overwrite the metrics behind the single one.
+      throw new TypeError(`metric ${name} is a ${known.kind}: a distribution needs another name`);
+    }
     const entry = m.used[0]!;
     const at = m.used[1]!;
     const size = kind === 'distribution' ? DISTRIBUTION_VALUES : 1;
@@ -111,7 +115,7 @@ export const writeMetrics = (memory: SharedArrayBuffer): MetricsWriter => {
     m.info[word + 1] = at;
     m.used[1] = at + size;
     Atomics.store(m.used, 0, entry + 1);
-    slots.set(name, at);
+    slots.set(name, { name, kind, at });
     return at;
   };
   const { values } = m;

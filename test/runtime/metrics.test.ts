@@ -180,3 +180,14 @@ test('a value that is no finite number does not spoil a counter or a sum for goo
   expect(counters).toEqual({ orders: 6 });
   expect(distributions.hit_ratio).toMatchObject({ count: 3, sum: 6 });
 });
+
+test('a distribution with the name of a gauge does not overwrite the metrics behind it', () => {
+  const m = memory();
+  const w = writeMetrics(m);
+  w.gauge('queue_bytes', 5);
+  w.emit('orders', 1);
+  for (const writer of [w, writeMetrics(m)]) {
+    expect(() => writer.emit('queue_bytes', 9)).toThrow('metric queue_bytes is a gauge');
+  }
+  expect(readMetrics(m)).toMatchObject({ counters: { orders: 1 }, gauges: { queue_bytes: 5 } });
+});
