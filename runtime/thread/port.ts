@@ -1,6 +1,7 @@
 /** What an io adapter is given, bound to its actor. */
 import { unixMs } from '#native/clock.ts';
 import type { Custody } from '#native/custody.ts';
+import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import type { IoPort, NodeSettings, SystemView } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
@@ -22,7 +23,8 @@ export const withDeadline = <T>(
 ): Promise<T> => {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`${what}: no answer within ${ms} ms`)), ms);
+    const expire = (): void => reject(new Error(`${what}: no answer within ${ms} ms`));
+    timer = setTimeout(expire, Math.min(ms, TIMER_MS_MAX));
     if (!holds) timer.unref();
   });
   return Promise.race([promise, late]).finally(() => clearTimeout(timer));

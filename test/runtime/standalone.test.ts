@@ -1,9 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, expect, test } from 'vitest';
 import { type System, startSystem } from '#runtime/library.ts';
 import { specOf } from '#runtime/standalone.ts';
+import { withDeadline } from '#runtime/thread/port.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
 
@@ -84,4 +86,9 @@ test('a pool has restart limits and delays of its own, as a group has', () => {
   });
   const usual = specOf({ children: [{ name: 'w', module: fixture('echo'), pool: { size: 2 } }] });
   expect(usual.root.children[0]).toMatchObject({ intensity: { restarts: 5, periodS: 10 } });
+});
+
+test('a deadline without end, such as that of a ping with silentMs Infinity, does not pass at once', async () => {
+  const answer = pause(5, 'pong');
+  expect(await withDeadline(answer, Number.POSITIVE_INFINITY, 'ping')).toBe('pong');
 });
