@@ -42,6 +42,12 @@ const asCompiled = (url: string): string => {
 /** Rejects a relative path. It would be resolved against this package, where the importing threads have their entry point. */
 const moduleOf = (module: URL | string, where: string): string => {
   if (module instanceof URL) return asCompiled(module.href);
+  if (typeof module !== 'string') {
+    const example = `new URL('./file.ts', ${HERE})`;
+    throw new TypeError(
+      `${where}: expected a module, such as ${example}, but got ${typeof module}`,
+    );
+  }
   // `require.resolve` returns a path, not a URL, so a # or % in it is part of a file name.
   if (module.startsWith('/') && existsSync(module)) return pathToFileURL(module).href;
   if (!RELATIVE.test(module)) return asCompiled(module);

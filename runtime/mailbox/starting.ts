@@ -15,7 +15,7 @@ import type { Message } from './message.ts';
 const sendable = <C extends ChildOptions>(child: C): C =>
   'children' in child
     ? { ...child, children: child.children.map(sendable) }
-    : { ...child, module: String(child.module) };
+    : { ...child, module: child.module && String(child.module) };
 
 export class Starting {
   /** The number of starts still in progress. */

@@ -92,3 +92,10 @@ test('a deadline without end, such as that of a ping with silentMs Infinity, doe
   const answer = pause(5, 'pong');
   expect(await withDeadline(answer, Number.POSITIVE_INFINITY, 'ping')).toBe('pong');
 });
+
+test('a child without a module is refused by its name', () => {
+  const children = [{ name: 'shop' }] as never;
+  expect(() => specOf({ children })).toThrow(/^shop: expected a module/);
+  const decided = { children: [{ name: 'a', module: fixture('echo') }], decider: () => 'stop' };
+  expect(() => specOf(decided as never)).toThrow(/^root: expected a module/);
+});
