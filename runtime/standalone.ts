@@ -1,5 +1,7 @@
 /** A system without a topology file: its tree as plain data, each actor's module by its URL. */
 import path from 'node:path';
+import { from } from 'rxjs';
+import { unixMs } from '#native/clock.ts';
 import type { GroupOptions } from './child-options.ts';
 import { checkAlone, checkNotImporting, checkPhases, groupOf, parsed } from './child-spec.ts';
 import { connectControl, controlPath } from './control/control.ts';
@@ -41,6 +43,25 @@ export type SystemOptions = Omit<GroupOptions, 'name' | 'restart' | 'significant
     /** Serve the control socket in dataDir, for `cybermesh status --data` (default false). */
     readonly controlSocket?: boolean;
   };
+
+const OPTIONS: { readonly [option in keyof SystemOptions]-?: true } = {
+  ...{ children: true, strategy: true, intensity: true, autoShutdown: true },
+  ...{ backoff: true, decider: true, at: true, nodes: true },
+  ...{ keyFile: true, unreachableMs: true, lanes: true, slabs: true },
+  ...{ spinUs: true, silentMs: true, memoryMb: true, offHeapMb: true },
+  ...{ spares: true, waitsFor: true, codeCache: true, seed: true },
+  ...{ trace: true, flightMessages: true, otlp: true, kafka: true },
+  ...{ name: true, dataDir: true, shutdown: true, controlSocket: true },
+};
+
+/** An unknown option is not refused, because programs that have always passed one must still start. */
+const optionWarnings = (options: SystemOptions): RuntimeEvent[] =>
+  Object.keys(options)
+    .filter((option) => !Object.hasOwn(OPTIONS, option))
+    .map((option) => {
+      const text = `startSystem has no option ${option}`;
+      return { kind: 'log', path: '', level: 'warn', text, fields: {}, atMs: unixMs() };
+    });
 
 /** No thread can start with less, and V8 ends the whole process if not even its own objects fit. */
 const HEAP_MIN_MB = 8;
@@ -118,9 +139,11 @@ export const startSystem = async (
   // The networking code is loaded only for a system that has other nodes.
   if (options.nodes === undefined) checkAlone(alone.root);
   const spec = options.nodes ? (await import('./remote/nodes.ts')).onNodes(alone, options) : alone;
-  if (watch !== undefined) return startSpec(spec, watch);
-  const reporter = openReporter();
-  const system = await startSpec(spec, reporter.watch);
-  reporter.started(system);
+  const reporter = watch === undefined ? openReporter() : undefined;
+  const watcher = watch ?? reporter!.watch;
+  // A watcher that throws must not fail the start here, as it does not for any other event.
+  from(optionWarnings(options)).subscribe(watcher);
+  const system = await startSpec(spec, watcher);
+  reporter?.started(system);
   return system;
 };

@@ -99,3 +99,12 @@ test('a child without a module is refused by its name', () => {
   const decided = { children: [{ name: 'a', module: fixture('echo') }], decider: () => 'stop' };
   expect(() => specOf(decided as never)).toThrow(/^root: expected a module/);
 });
+
+test('a misspelt option is named in a warning', async () => {
+  const texts: string[] = [];
+  const options = { dataDir, spares: 0, children: [{ name: 'echo', module: fixture('echo') }] };
+  system = await startSystem({ ...options, memoryMB: 64 } as typeof options, (event) => {
+    if (event.kind === 'log' && event.level === 'warn') texts.push(event.text);
+  });
+  expect(texts).toEqual(['startSystem has no option memoryMB']);
+});
