@@ -93,6 +93,7 @@ export class Census {
       const what = group === undefined ? 'no group' : 'a pool, whose members are alike';
       throw new Refusal('no-such-group', `${under} is ${what}`);
     }
+    if (group.isInternal) throw new Refusal('no-such-group', `${under} is the runtime's own group`);
     const { pool: _, ...plain } = group;
     const entries = actorsOf({ ...plain, children: [child] }, under);
     const origin = under === '' ? child.name : `${under}.${child.name}`;

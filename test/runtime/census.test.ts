@@ -71,3 +71,9 @@ test('a refusal says how many places belong to actors that have ended', () => {
   }
   expect(() => all.admit('', one(STARTED_MAX))).toThrow(/^24 actors run .* 1000 have ended/);
 });
+
+test("no child is started in a group of the runtime's own", () => {
+  const nodes = { ...supervisor('nodes', [actor('program', here)]), isInternal: true } as const;
+  const all = new Census(supervisor('root', [nodes]));
+  expect(refusal(() => all.admit('nodes', actor('a', here)))).toBe('no-such-group');
+});
