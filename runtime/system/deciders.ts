@@ -78,6 +78,8 @@ export class Deciders {
     try {
       const answer = withinBound(() => decider(failure));
       if (DIRECTIVES.includes(answer)) return answer as Directive;
+      // The rejection of an async decider would end the process. The promise itself is reported below.
+      if (answer instanceof Promise) answer.catch(() => {});
       const given = answer instanceof Promise ? 'a promise' : inspected(answer);
       const text = `its decider has to answer ${DIRECTIVES.join(', ')}, and gave ${given}`;
       this.failed(supervisor, text);

@@ -60,6 +60,7 @@ test.each([
   ['object', 'its decider failed: { status: 503 }'],
   ['nonsense', "its decider has to answer restart, stop, escalate, and gave 'again'"],
   ['promise', 'its decider has to answer restart, stop, escalate, and gave a promise'],
+  ['rejection', 'its decider has to answer restart, stop, escalate, and gave a promise'],
   ['loop', /^its decider failed: Script execution timed out/],
 ])('code that fails itself (%s) is a failure of its group, and is named', async (error, said) => {
   const of = await start();
