@@ -181,6 +181,17 @@ const eventsReadOf = (worker: Worker, control: Remote<ThreadControl>): Thread['e
   };
 };
 
+/** An actor's config may be impossible to clone. Nobody gets a handle on the thread then, so nobody else could end it. */
+const sendSetup = (worker: Worker, setup: ThreadSetup): void => {
+  try {
+    worker.postMessage(setup);
+  } catch (error) {
+    worker.on('error', () => {}); // The start has already failed.
+    void worker.terminate();
+    throw error;
+  }
+};
+
 /** Sends a blank thread its setup, and returns a handle on the thread. */
 export const spawnThread = (
   { worker, control, calls }: Blank,
@@ -189,6 +200,7 @@ export const spawnThread = (
   on: ThreadListener,
 ): Thread => {
   resetCustody(setup.custody, setup.thread);
+  sendSetup(worker, setup);
   expose(main, endpoint(calls));
   const remote = wrap<ThreadControl>(endpoint(control));
   let alive = true;
@@ -244,7 +256,6 @@ export const spawnThread = (
     ended();
     on.exit(thread, { ...failure, why });
   });
-  worker.postMessage(setup);
   return thread;
 };
 

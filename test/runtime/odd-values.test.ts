@@ -1,6 +1,7 @@
 /** Values that the types forbid, or that nobody expects, harm at most the actor that hands them to the runtime. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
+import type { Worker } from 'node:worker_threads';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { logLine } from '#runtime/cli/event-log.ts';
 import { address, type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
@@ -119,4 +120,13 @@ test('a trace does not crash an actor whose own messages have no kind', async ()
   await until(() => linesOf('kindless').length > 0 || isCrashed());
   await system.inside.closeTap(tap);
   expect(isCrashed()).toBe(false);
+});
+
+test('a config that cannot be cloned leaves no thread that would keep the process alive', async () => {
+  const booted = new Promise<Worker>((done) => process.once('worker', done));
+  const child = { name: 'uncloneable', module: moduleOf('idle', ''), config: { close() {} } };
+  const options = { dataDir: folder.path, spares: 0, children: [{ ...child, actor: 'a' }] };
+  await expect(startSystem(options, () => {})).rejects.toThrow('could not be cloned');
+  const worker = await booted;
+  await until(() => worker.threadId === -1);
 });
