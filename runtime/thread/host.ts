@@ -145,7 +145,8 @@ const lettersTo = (
   const undeclared = undeclaredCheck(places);
   const named = (peer: string): string =>
     peer.startsWith('#') ? (places[Number(peer.slice(1))]?.path ?? peer) : peer;
-  return (mailbox, reason, peer, kind, isTold = false) => {
+  return (mailbox, reason, peer, given, isTold = false) => {
+    const kind = thrownText(given); // Nothing checks the messages of an actor's own io.
     if (kind.startsWith(INTERNAL)) return;
     mailbox.metrics.count(`dead_letters:${reason}`, 1);
     if (isTold && reason === 'actor-stopped') mailbox.metrics.count(TELLS_UNHANDLED, 1);

@@ -17,7 +17,7 @@ let system: System;
 const moduleOf = (name: string, code: string): string => {
   const file = path.join(folder.path, `${name}.mjs`);
   const step = `(_, message, fx) => { if (message.kind !== 'go') return fx.log('info', 'own'); ${code} }`;
-  const io = '() => ({ commands: { call: (body) => body() } })';
+  const io = '(_, port) => ({ commands: { call: (body) => void body(port) } })';
   const core = `{ init: () => null, step: ${step} }`;
   const actor = `{ self: ${JSON.stringify(a)}, sends: [], io: ${io}, core: ${core} }`;
   writeFileSync(file, `export default ${actor};`);
@@ -129,4 +129,13 @@ test('a config that cannot be cloned leaves no thread that would keep the proces
   await expect(startSystem(options, () => {})).rejects.toThrow('could not be cloned');
   const worker = await booted;
   await until(() => worker.threadId === -1);
+});
+
+test('a message without a kind that an io delivers after its end is a dead letter', async () => {
+  await run(
+    'late',
+    "fx.io('call', (port) => setImmediate(() => port.deliver({}))); fx.stop('normal');",
+  );
+  const isLetter = (event: RuntimeEvent) => event.kind === 'dead' && event.letter.path === 'late';
+  expect(await until(() => seen.find(isLetter))).toMatchObject({ letter: { kind: 'undefined' } });
 });
