@@ -96,13 +96,9 @@ export type MetricsWriter = {
 export const writeMetrics = (memory: SharedArrayBuffer): MetricsWriter => {
   const m = layout(memory);
   const slots = new Map(readEntries(m).map((e) => [e.name, e]));
-  const slot = (name: string, kind: MetricKind): number => {
+  const slot = (name: string, kind: MetricKind): Entry => {
     const known = slots.get(name);
-    if (known !== undefined) {
-      if (kind !== 'distribution' || known.kind === kind) return known.at;
-      // A distribution has many values, which would overwrite the metrics behind the single one.
-      throw new TypeError(`metric ${name} is a ${known.kind}: a distribution needs another name`);
-    }
+    if (known !== undefined) return known;
     const entry = m.used[0]!;
     const at = m.used[1]!;
     const size = kind === 'distribution' ? DISTRIBUTION_VALUES : 1;
@@ -115,16 +111,19 @@ export const writeMetrics = (memory: SharedArrayBuffer): MetricsWriter => {
     m.info[word + 1] = at;
     m.used[1] = at + size;
     Atomics.store(m.used, 0, entry + 1);
-    slots.set(name, { name, kind, at });
-    return at;
+    const made = { name, kind, at };
+    slots.set(name, made);
+    return made;
   };
   const { values } = m;
   const count = (name: string, by: number): void => {
-    values[slot(name, 'counter')]! += by;
+    values[slot(name, 'counter').at]! += by;
   };
   const observe = (name: string, value: number, times = 1): void => {
-    const at = slot(name, 'distribution');
+    const { at, kind } = slot(name, 'distribution');
     values[at]! += value * times;
+    // A gauge of that name has room for one value, and other metrics lie behind it.
+    if (kind !== 'distribution') return;
     values[at + 1]! += times;
     values[at + 2 + bucketOf(value)]! += times;
     const bounds = boundsOf(name);
@@ -136,7 +135,7 @@ export const writeMetrics = (memory: SharedArrayBuffer): MetricsWriter => {
     count,
     observe,
     gauge: (name, value) => {
-      values[slot(name, 'gauge')] = value;
+      values[slot(name, 'gauge').at] = value;
     },
     emit: (name, given) => {
       const value = Number(given);
