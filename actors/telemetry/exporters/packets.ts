@@ -2,6 +2,7 @@
  * Decodes NetFlow v5, v9 (RFC 3954), IPFIX (RFC 7011) and sFlow v5 into flow records. It is pure: the sender and the arrival time
  * are arguments. No packet makes it throw, and unreadable ones are counted.
  */
+import { type Agent, type Agents, agents } from './agents.ts';
 import { type Copies, copies } from './copies.ts';
 import {
   type Clock,
@@ -267,7 +268,7 @@ const readSets = (
 };
 
 const lostIn = (
-  domain: Domain,
+  domain: Domain | Agent,
   number: number,
   count: number | undefined,
   unit: 'packets' | 'records',
@@ -297,6 +298,7 @@ type Reading = {
   readonly domains: Domains;
   readonly cells: Cells;
   readonly samples: SampleReader;
+  readonly agentOf: Agents;
   readonly firstOf: Copies;
   readonly told: Told;
 };
@@ -341,17 +343,18 @@ const readFlows = (
 };
 
 const readSamples = (
-  { domains, samples, firstOf, told }: Reading,
+  { domains, samples, agentOf, firstOf, told }: Reading,
   view: DataView,
   sender: Sender,
   nowUs: number,
 ): Fault => {
   const datagram = datagramOf(view);
   if (datagram === undefined) return 'a packet of sFlow is cut off';
-  const domain = domainOf(domains, sender, `sFlow agent ${datagram.agent}`, datagram.subAgent);
-  const first = firstOf(view, datagram.sequence, domain.name, nowUs);
+  const domain = domainOf(domains, sender, 'sFlow', datagram.subAgent);
+  const agent = agentOf(domain, datagram.agent, view);
+  const first = firstOf(view, datagram.sequence, agent, nowUs);
   // A copy from another sender has a place in that sender's sequence.
-  if (first !== domain.name) lostIn(domain, datagram.sequence, 1, 'packets', told, nowUs);
+  if (first !== agent) lostIn(agent, datagram.sequence, 1, 'packets', told, nowUs);
   if (first !== undefined) {
     told.count('exporter_packets_repeated', 1);
     return undefined;
@@ -382,7 +385,8 @@ export const decoder = (told: Told): Decoder => {
     told.count('exporter_sets_unread', sets);
     told.say(NO_TEMPLATE, name);
   });
-  const reading = { domains, cells: newCells(), samples: sampleReader(), firstOf: copies(), told };
+  const sflow = { samples: sampleReader(), agentOf: agents(), firstOf: copies() };
+  const reading = { domains, cells: newCells(), ...sflow, told };
   return (packet, sender, nowUs) => {
     told.count('exporter_packets', 1);
     const fault = readPacket(reading, packet, sender, nowUs);

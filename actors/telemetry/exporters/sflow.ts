@@ -11,8 +11,8 @@ import { trustIn } from '../capture/tunnel.ts';
 import { ADDRESSES_BYTES, type FlowRecord, recordOf } from './record.ts';
 
 export type Datagram = {
-  /** The address of the switch, which behind a relay is not the sender's. */
-  readonly agent: string;
+  /** Stands for the address of the switch, which behind a relay is not the sender's. An IPv6 address is hashed. */
+  readonly agent: number;
   readonly subAgent: number;
   readonly sequence: number;
   /** Where its samples begin. */
@@ -21,7 +21,13 @@ export type Datagram = {
 
 const ADDRESS_BYTES: { readonly [type: number]: number } = { 0: 0, 1: 4, 2: 16 };
 
-const agentOf = (view: DataView, bytes: number): string => {
+/** Adds a word to a hash. If two lists differ in one word, so do their hashes. */
+export const mixed = (hash: number, word: number): number =>
+  Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) ^ word;
+
+/** The address of the switch that has sent a datagram with a whole head. */
+export const agentAddress = (view: DataView): string => {
+  const bytes = ADDRESS_BYTES[view.getUint32(4, false)]!;
   if (bytes === 0) return 'unknown';
   const address = new Uint8Array(16).fill(0xff, 10, 12);
   for (let i = 0; i < bytes; i++) address[16 - bytes + i] = view.getUint8(8 + i);
@@ -36,8 +42,10 @@ export const datagramOf = (view: DataView): Datagram | undefined => {
   const at = 8 + addressBytes;
   // Sub-agent, sequence, uptime, number of samples.
   if (view.byteLength < at + 16) return undefined;
+  let agent = 0;
+  for (let word = 8; word < at; word += 4) agent = mixed(agent, view.getInt32(word, false));
   return {
-    agent: agentOf(view, addressBytes),
+    agent,
     subAgent: view.getUint32(at, false),
     sequence: view.getUint32(at + 4, false),
     at: at + 16,

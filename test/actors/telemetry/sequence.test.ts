@@ -89,11 +89,13 @@ test('numbers that begin again after a pause are a reset, however few there were
   expect([lost, said]).toEqual([undefined, ['an exporter has reset its sequence numbers']]);
 });
 
-/** A datagram of the switch 192.0.2.`agent`, with the sample of one UDP packet. */
-const sampled = (sequence: number, agent = 1, port = 50_001): Uint8Array => {
+/** A datagram of the switch whose address ends in `agent`, with the sample of one UDP packet. */
+const sampled = (sequence: number, agent = 1, port = 50_001, rate = 1): Uint8Array => {
   const words = (...all: readonly number[]) => joined(...all.map((one) => number(one, 4)));
   const packet = block(3, words(60, 17, 0x0a000001, 0x0a000002, port, 53, 0, 0));
-  return packetSflow(sequence, block(1, words(1, 3, 1, 0, 0, 3, 4, 1), packet)).with(11, agent);
+  const datagram = packetSflow(sequence, block(1, words(1, 3, rate, 0, 0, 3, 4, 1), packet));
+  datagram.set(number(agent, 2), 10);
+  return datagram;
 };
 
 test('the datagrams of two switches behind one relay are numbered separately', () => {
@@ -103,6 +105,17 @@ test('the datagrams of two switches behind one relay are numbered separately', (
     read(sampled(500 + second, 2), undefined, SECONDS + second);
   }
   expect([flows.length, counters.exporter_packets_lost, said]).toEqual([6, undefined, []]);
+});
+
+test('the losses of each of 300 switches behind one relay are counted, and their rate is logged once', () => {
+  const { read, counters, said } = reader();
+  for (const sequence of [1, 3, 4]) {
+    for (let agent = 0; agent < 300; agent++) {
+      read(sampled(sequence, agent, 50_001, 512), undefined, SECONDS + sequence);
+    }
+  }
+  expect.soft(said.filter((text) => text.includes('one packet of 512')).length).toBe(1);
+  expect(counters.exporter_packets_lost).toBe(300);
 });
 
 test.each([
