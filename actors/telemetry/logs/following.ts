@@ -1,6 +1,5 @@
 /** The lines of one log over all its rotations, and how far they have been read. */
 import { existsSync } from 'node:fs';
-import { isDeepStrictEqual } from 'node:util';
 import { pause } from '#native/pause.ts';
 import { isShortage } from '#native/shortage.ts';
 import type { LogConfig } from '../config.ts';
@@ -14,7 +13,6 @@ import { growing } from './growing.ts';
 import { type LogLine, logLines } from './lines.ts';
 import { resolverFormat } from './resolvers/format.ts';
 import {
-  fileAt,
   headOf,
   type LogPlace,
   type LogPosition,
@@ -102,22 +100,11 @@ async function* written(
     if (chunk !== 'quiet') yield { kind: 'lines', lines: lines.push(chunk) };
     else yield { kind: piece.isCurrent || existsSync(log.path) ? 'quiet' : 'missing' };
   }
-  if (how.signal.aborted) return;
+  if (how.signal.aborted || file.isOutdated()) return;
   // If the log was truncated, its unfinished last line is complete in the rotated copy.
   if (!file.isEmptied()) yield { kind: 'lines', lines: lines.rest() };
   log.placeAt = (offset) => file.place(offset, !file.isEmptied()) ?? before;
   yield { kind: 'fileEnd' };
-}
-
-/**
- * Waits until an empty log has changed. It has no first bytes that would show a truncation, so the next piece must be looked for
- * again: by then the log may have been filled and copied.
- */
-async function* whileEmpty({ file }: Piece, how: Following): AsyncGenerator<News, void, void> {
-  while (!how.signal.aborted && isDeepStrictEqual(fileAt(file.path), file)) {
-    yield { kind: 'quiet' };
-    await pause(how.everyMs, how.signal);
-  }
 }
 
 /** Starts reading a piece at its offset. The file's header is parsed too, because it may describe the later lines. */
@@ -128,7 +115,9 @@ const enter = (
   { source, report, now }: Following,
 ): void => {
   const { file, offset } = piece;
-  report.log('info', 'reading', { file: file.path, from: offset });
+  // An empty log is entered again when it has changed.
+  if (file.bytes > 0 || !source.follow)
+    report.log('info', 'reading', { file: file.path, from: offset });
   if (log.format.outlastsFile !== true) log.format = FORMATS[source.kind](now);
   log.end = offset;
   if (offset === 0) return;
@@ -158,10 +147,6 @@ async function* pieces(log: Log, how: Following): AsyncGenerator<News, void, voi
     if (piece === undefined) {
       yield { kind: 'missing' };
       await pause(everyMs, signal);
-      continue;
-    }
-    if (piece.file.bytes === 0 && place !== undefined && source.follow) {
-      yield* whileEmpty(piece, how);
       continue;
     }
     const head = await headOf(piece.file);

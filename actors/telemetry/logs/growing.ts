@@ -1,5 +1,5 @@
 /** The bytes of a log that another program writes, until it has been rotated. */
-import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync, type Stats, statSync } from 'node:fs';
 import { pause } from '#native/pause.ts';
 import { isPlaceIn, type LogPlace, type Piece, placeOf } from './rotation.ts';
 
@@ -13,6 +13,11 @@ export type Growing = {
   place(offset: number, isDone: boolean): LogPlace | undefined;
   /** Whether the file was truncated. A rotated copy may hold the unread part. */
   isEmptied(): boolean;
+  /**
+   * Whether the log was found empty and has changed since, so that nothing was read. It had no first bytes that would show a
+   * truncation, and may have been filled and copied meanwhile.
+   */
+  isOutdated(): boolean;
 };
 
 const readAt = (descriptor: number, at: number, bytes: number): Uint8Array => {
@@ -26,6 +31,11 @@ const isReplaced = (descriptor: number, log: string): boolean => {
   return now !== undefined && now.size > 0 && (now.ino !== own.ino || now.dev !== own.dev);
 };
 
+/** Whether the open file has changed since it was found, and is still the log. A renamed one is only found through its descriptor. */
+const isChangedInPlace = (own: Stats, { file }: Piece): boolean =>
+  (own.size !== file.bytes || Math.floor(own.mtimeMs) !== file.modifiedMs) &&
+  statSync(file.path, { throwIfNoEntry: false })?.ino === own.ino;
+
 export const growing = (
   log: string,
   piece: Piece,
@@ -35,6 +45,7 @@ export const growing = (
   const { file, offset } = piece;
   let head: Uint8Array = new Uint8Array(0);
   let isEmptied = false;
+  let isOutdated = false;
   let { modifiedMs } = file;
   async function* follow(descriptor: number): AsyncGenerator<Uint8Array | 'quiet', void, void> {
     let at = offset;
@@ -43,7 +54,8 @@ export const growing = (
       const beginning = readAt(descriptor, 0, HEAD_BYTES);
       const stat = fstatSync(descriptor);
       isEmptied = stat.size < at || !isPlaceIn(placeOf(head, 0), beginning);
-      if (isEmptied) return;
+      isOutdated = file.bytes === 0 && at === 0 && isChangedInPlace(stat, piece);
+      if (isEmptied || isOutdated) return;
       head = beginning;
       modifiedMs = stat.mtimeMs;
       const chunk = readAt(descriptor, at, CHUNK_BYTES);
@@ -69,5 +81,6 @@ export const growing = (
     place: (end, isDone) =>
       head.length === 0 ? undefined : placeOf(head, end, isDone, modifiedMs),
     isEmptied: () => isEmptied,
+    isOutdated: () => isOutdated,
   };
 };

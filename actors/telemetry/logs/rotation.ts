@@ -108,7 +108,7 @@ const headIfAllowed = (file: SourceFile): Promise<Uint8Array | undefined> =>
     throw error;
   });
 
-export const fileAt = (file: string): SourceFile | undefined => {
+const fileAt = (file: string): SourceFile | undefined => {
   const stat = statSync(file, { throwIfNoEntry: false });
   return stat?.isFile() === true ? describeFile(file, stat) : undefined;
 };

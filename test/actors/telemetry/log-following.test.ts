@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import fs, {
   appendFileSync,
   chmodSync,
+  renameSync,
   rmSync,
   truncateSync,
   utimesSync,
@@ -99,6 +100,16 @@ test('a log that is filled, copied and truncated between two looks at it is read
     written(files, path.dirname(log));
   };
   expect((await readOn(log, BEHIND_A, [], [rotate])).lines).toEqual(['b', 'c']);
+});
+
+test('a log that is renamed while it is empty is followed, since its writer goes on', async () => {
+  const log = written({ 'eve.json.2.gz': gzipSync('a\n'), 'eve.json': '' });
+  const rotate = (): void => {
+    renameSync(log, `${log}.1`);
+    writeFileSync(log, '');
+  };
+  const write = (): void => appendFileSync(`${log}.1`, 'b\n');
+  expect((await readOn(log, BEHIND_A, [], [rotate, write])).lines).toEqual(['b']);
 });
 
 test('after an outage that has outlasted the file in which reading stopped, the newer files are read, and no older one', async () => {
