@@ -10,7 +10,7 @@ import { randomBytes } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, createServer, type Server } from 'node:tls';
 import { keyPairFromSeed } from '#native/crypto.ts';
-import { lookupFor } from '../p2p/names.ts';
+import { diallingOf } from '../p2p/names.ts';
 import { type Network, type NetworkSettings, openNetwork, type Peer } from '../p2p/network.ts';
 import { type Callers, DOOR_BYTES, type Door, type Key, knock, openDoor } from './door.ts';
 import { framed, framedIn, framesFrom, giveBack, KEPT_BYTES, SMALL_BYTES } from './frames.ts';
@@ -128,7 +128,7 @@ class Channel {
   private dial(key: Key): void {
     const { id, address } = this.peer;
     const [, , host, , port] = address.split('/');
-    const plain = connect({ host: host!, port: Number(port), lookup: lookupFor(address) });
+    const plain = connect({ host: host!, port: Number(port), ...diallingOf(address) });
     plain.setTimeout(HANDSHAKE_MS, () => plain.destroy());
     plain.on('error', (fault) => this.settings.onFailed?.(id, fault)); // A close event follows.
     const forget = this.replace(plain);

@@ -233,8 +233,8 @@ test(`frames are read from parts of any size, and none above its limit (seed ${s
   expect(() => take(Buffer.from([0, 0, 0x13, 0x89]))).toThrow('a frame of 5001 bytes, limit 5000');
 });
 
-/** Gives every name these addresses, as the resolver of the system would. */
-const resolveTo = (addresses: readonly string[]): void => {
+/** Gives every name these addresses, as the resolver of the system would. The first one seems to answer after `answerMs`. */
+const resolveTo = (addresses: readonly string[], answerMs = 0): void => {
   const lookup = (host: string, wish: LookupOptions, done: (...all: unknown[]) => void): void => {
     const rank = ({ family }: LookupAddress): number => Number(wish.order !== `ipv${family}first`);
     const found = (isIP(host) ? [host] : addresses)
@@ -243,6 +243,8 @@ const resolveTo = (addresses: readonly string[]): void => {
     const [first] = found.sort((a, b) => rank(a) - rank(b));
     if (first === undefined) process.nextTick(done, new Error('ENOTFOUND'));
     else process.nextTick(done, null, wish.all ? found : first.address, first.family);
+    // While the thread stands still, the attempt that has just begun cannot complete.
+    process.nextTick(Atomics.wait, new Int32Array(new SharedArrayBuffer(4)), 0, 0, answerMs);
   };
   const spy = vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
   onTestFinished(() => spy.mockRestore());
@@ -261,4 +263,12 @@ test.each([
   await open('named', away, port, home, nobody);
   await open(name, home, await freePort(), away, `/${family}/away.test/tcp/${port}`);
   await until(() => counted(`${name} up`) > 0);
+});
+
+test('a distant node is reached by a name that also has an address on which it does not listen', async () => {
+  const [port, nobody] = [await freePort(), addressOf(await freePort())];
+  resolveTo(['127.0.0.1', '::1'], 300);
+  await open('distant', away, port, home, nobody);
+  await open('caller', home, await freePort(), away, `/dns4/away.test/tcp/${port}`);
+  await until(() => counted('caller up') > 0);
 });
