@@ -14,7 +14,9 @@ import {
   packetRecords,
   rowsOf,
   SYN,
+  scan,
   session,
+  synFlood,
   windowsOf,
 } from '#test/kit/traffic/traffic.ts';
 
@@ -67,6 +69,30 @@ test('a slow scanner is not evicted by busier hosts that do nothing wrong', () =
     .filter(({ address }) => address === SCANNER)
     .map(({ of }) => of('failedPairs'));
   expect(Math.max(...failed)).toBeGreaterThanOrEqual(20);
+});
+
+test('a flood from spoofed addresses does not keep a slow scanner from getting windows', () => {
+  // Four times as many addresses appear between two probes as there are candidates.
+  const probes = scan(SCANNER, '192.168.0.2', 12, 1_000).map((one) => ({
+    ...one,
+    atMs: one.atMs + 500,
+  }));
+  const packets = [...synFlood('192.168.0.1', 12_000, 1), ...probes].sort(
+    (a, b) => a.atMs - b.atMs,
+  );
+  const rows = rowsOf(windowsOf(packets, newWindows({ hostsMax: 64 })));
+  const flows = rows.filter(({ address }) => address === SCANNER).map(({ of }) => of('flows'));
+  expect(Math.max(...flows)).toBeGreaterThanOrEqual(6);
+});
+
+test('a flood whose many addresses come back does not evict the other hosts', () => {
+  const flood = synFlood('192.168.0.1', 1_000, 1);
+  const rounds = Array.from({ length: 6 }, (_, k) =>
+    flood.map((one) => ({ ...one, atMs: one.atMs + 1_000 * k })),
+  );
+  const windows = newWindows({ hostsMax: 64 });
+  windowsOf(rounds.flat(), windows);
+  expect(windows.sources.evicted).toBe(0);
 });
 
 test('a host that takes the entry of another gets its records once', () => {
