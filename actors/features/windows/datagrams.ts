@@ -6,14 +6,13 @@ import { UNNUMBERED_STREAM } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import {
   ACQUAINTED_WEIGHT,
-  areAcquainted,
   CALLED_WEIGHT,
   collectedWeight,
   isOneHouse,
   RETRY_WEIGHT,
 } from './acquaintances.ts';
 import { E } from './conversation.ts';
-import { hasCalled, isServed, TFTP } from './failures.ts';
+import { areKnownPeers, hasCalled, isServed, TFTP } from './failures.ts';
 import { silenceWeight } from './one-way.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
@@ -42,7 +41,7 @@ const isStreamUnderWay = (
 
 /** Unanswered datagrams to a collector, a known peer or a service that has answered before are rarely attacks, and weigh less. */
 export const weightOfEnds = (windows: Windows, view: DataView, turn: Turn): number => {
-  const { sourceHash, destinationHash, destinationPort, second } = windows.segment;
+  const { sourceHash, destinationHash, destinationPort } = windows.segment;
   const { sourceAt, destinationAt } = windows.segment;
   if (windows.collectorPorts.has(destinationPort)) {
     return collectedWeight(view, sourceAt, destinationAt);
@@ -52,7 +51,7 @@ export const weightOfEnds = (windows: Windows, view: DataView, turn: Turn): numb
   // A TFTP server responds from another port, and a room of machines boots at once.
   if (destinationPort === TFTP && isOneHouse(view, sourceAt, destinationAt))
     return ACQUAINTED_WEIGHT;
-  const known = areAcquainted(windows.acquaintances, sourceHash, destinationHash, second);
+  const known = areKnownPeers(windows);
   return known ? ACQUAINTED_WEIGHT : silenceWeight(windows.border, windows.segment, view);
 };
 

@@ -67,10 +67,10 @@ const keepService = (windows: Windows, view: DataView, ends: number, portHash: n
 };
 
 /** Whether the current datagram comes from a service that has answered its receiver before, so the sensor missed the request. */
-const isAnswerAgain = ({ services, segment }: Windows): boolean => {
-  const { sourceHash, destinationHash, sourcePort, second, protocol } = segment;
+const isAnswerAgain = (windows: Windows): boolean => {
+  const { sourceHash, destinationHash, sourcePort, protocol } = windows.segment;
   if (protocol !== UDP) return false;
-  return areAcquainted(services, pair(destinationHash, sourceHash), mix(sourcePort), second);
+  return isInServices(windows, pair(destinationHash, sourceHash), mix(sourcePort));
 };
 
 const HOPS_MAX = 31;
@@ -115,39 +115,50 @@ export const isServed = (windows: Windows, turn: Turn, peerHash: number, port: n
 const ANY_PORT = mix(2 ** 16);
 
 /** Remembers that a client has completed a connection to this server. */
-export const noteCall = ({ services, segment }: Windows, client: number, server: number): void =>
-  acquaint(services, pair(client, server), ANY_PORT, segment.second);
+export const noteCall = (windows: Windows, view: DataView, client: number, server: number): void =>
+  keepService(windows, view, pair(client, server), ANY_PORT);
 
 /**
  * Remembers a connection whose client sent the current packet. If its start was not seen (`isBegun` is false), the sender counts as
  * the initiator only if it uses an ephemeral port.
  */
-export const noteConnection = (windows: Windows, isBegun: boolean): void => {
+export const noteConnection = (windows: Windows, view: DataView, isBegun: boolean): void => {
   const { sourceHash, destinationHash, sourcePort, second } = windows.segment;
   acquaint(windows.acquaintances, sourceHash, destinationHash, second);
-  if (isBegun || sourcePort >= CLIENT_PORT_FROM) noteCall(windows, sourceHash, destinationHash);
+  if (isBegun || sourcePort >= CLIENT_PORT_FROM)
+    noteCall(windows, view, sourceHash, destinationHash);
 };
 
 /**
  * If the sensor missed part of a handshake, a SYN and the first payload of either side show that the client connected. They do not
  * prove the client's address, but an attacker who can spoof its SYN here could spoof a whole connection.
  */
-export const noteUnprovenCall = (windows: Windows, turn: Turn): void => {
+export const noteUnprovenCall = (windows: Windows, view: DataView, turn: Turn): void => {
   const { sourceHash, destinationHash, payloadBytes, protocol } = windows.segment;
   const saidBytes = turn.fromInitiator ? turn.initiatorBytes : turn.answerBytes;
   if (protocol !== TCP || payloadBytes === 0 || saidBytes !== payloadBytes) return;
   const state = windows.connections.words[turn.at + E.state];
   if (state !== STATE.unheard && state !== STATE.answered) return;
-  if (turn.fromInitiator) noteCall(windows, sourceHash, destinationHash);
-  else noteCall(windows, destinationHash, sourceHash);
+  if (turn.fromInitiator) noteCall(windows, view, sourceHash, destinationHash);
+  else noteCall(windows, view, destinationHash, sourceHash);
 };
 
 /** Whether the client has connected to the server within the last hour. */
-export const hasCalled = (
-  { services, segment }: Windows,
-  client: number,
-  server: number,
-): boolean => areAcquainted(services, pair(client, server), ANY_PORT, segment.second);
+export const hasCalled = (windows: Windows, client: number, server: number): boolean =>
+  isInServices(windows, pair(client, server), ANY_PORT);
+
+/**
+ * Whether the hosts of the current packet or flow have had a connection within the last hour. Browsing soon replaces all of
+ * `acquaintances` in a large network, but not the calls within a site.
+ */
+export const areKnownPeers = ({ acquaintances, ownServices, segment }: Windows): boolean => {
+  const { sourceHash, destinationHash, second } = segment;
+  return (
+    areAcquainted(acquaintances, sourceHash, destinationHash, second) ||
+    areAcquainted(ownServices, pair(sourceHash, destinationHash), ANY_PORT, second) ||
+    areAcquainted(ownServices, pair(destinationHash, sourceHash), ANY_PORT, second)
+  );
+};
 
 /** Replaces the hash of a server to mean any server. */
 const ANY_SERVER = mix(2 ** 17);
@@ -245,12 +256,12 @@ export const noteLongService = (windows: Windows, view: DataView, turn: Turn): v
   const ends = isOfClient ? pair(sourceHash, destinationHash) : pair(destinationHash, sourceHash);
   keepService(windows, view, ends, mix(isOfClient ? destinationPort : sourcePort));
   // An attacker can pose as the server of a connection whose start was not seen, so only the client's packets count.
-  if (isOfClient) noteConnection(windows, state === STATE.complete);
+  if (isOfClient) noteConnection(windows, view, state === STATE.complete);
   else if (turn.settled) {
     acquaint(windows.acquaintances, sourceHash, destinationHash, second);
     // The server is responding to the only segment seen so far, which came from its client.
     const isCalled = !turn.fromInitiator && destinationPort >= CLIENT_PORT_FROM;
-    if (isCalled && state === STATE.midstream) noteCall(windows, destinationHash, sourceHash);
+    if (isCalled && state === STATE.midstream) noteCall(windows, view, destinationHash, sourceHash);
   }
 };
 

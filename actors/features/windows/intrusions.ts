@@ -2,8 +2,8 @@
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { intrusionCode } from '#proto/intrusions.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
-import { areAcquainted } from './acquaintances.ts';
 import { expose } from './exposed.ts';
+import { areKnownPeers } from './failures.ts';
 import type { Host } from './host.ts';
 import { addSign, newSigns } from './signs.ts';
 import type { Turn } from './turn.ts';
@@ -74,6 +74,6 @@ export const heedCallout = (windows: Windows, turn: Turn): void => {
   const asked = windows.exposed.get(sourceHash);
   if (asked === undefined || !turn.began || (tcpFlags & TCP_FLAG.syn) === 0) return;
   if (second - asked.second > OBEYS_WITHIN_S) return;
-  if (areAcquainted(windows.acquaintances, sourceHash, destinationHash, second)) return;
+  if (areKnownPeers(windows)) return;
   blame(touchAgain(windows, asked.by), CALLOUTS, destinationHash, second);
 };

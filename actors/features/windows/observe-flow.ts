@@ -5,11 +5,12 @@
 import { hasPresumedFlags, isOfLog } from '#proto/context.ts';
 import { FLOW, type WindowSide } from '#proto/flow-batch.ts';
 import { delayOf, LATE_MAX_S } from '#proto/late-flows.ts';
-import { areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
+import { RETRY_WEIGHT } from './acquaintances.ts';
 import { countBot } from './bots.ts';
 import { C, plus, settle } from './counters.ts';
 import { countDealing, countPorts, weighFlood } from './dealings.ts';
 import {
+  areKnownPeers,
   countFailure,
   isReflection,
   isServed,
@@ -116,19 +117,18 @@ const noteEnds = (windows: Windows, columns: DataView, turn: Turn, facts: Facts)
   if (protocol === UDP) noteFileWish(windows);
   if (!facts.isConnection) return;
   noteTransfer(windows, turn);
-  noteConnection(windows, turn.completed);
+  noteConnection(windows, columns, turn.completed);
 };
 
 /** Returns the unsolicited packets per second. Clears `turn.attempt` if the flow belongs to another conversation. */
 const unaskedIn = (windows: Windows, columns: DataView, turn: Turn, facts: Facts): number => {
-  const { sourceHash, destinationHash, protocol, isReport, second } = windows.segment;
+  const { protocol, isReport } = windows.segment;
   if (isReport) return unexpectedOf(windows, columns, facts.perSecond);
   if (isIcmp(protocol)) return facts.perSecond;
   if (protocol !== TCP) return weighFlow(windows, columns, turn, facts);
   if (facts.strays === 0) return 0;
   // The last segments of a connection often arrive after the exporter has reported the rest.
-  if (!areAcquainted(windows.acquaintances, sourceHash, destinationHash, second))
-    return facts.strays;
+  if (!areKnownPeers(windows)) return facts.strays;
   turn.attempt = false;
   return 0;
 };

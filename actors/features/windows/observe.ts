@@ -326,8 +326,8 @@ const converse = (
     }
   }
   if (p.isFragment) expectFragments(windows, view, turn);
-  if (turn.completed) noteConnection(windows, true);
-  else noteUnprovenCall(windows, turn);
+  if (turn.completed) noteConnection(windows, view, true);
+  else noteUnprovenCall(windows, view, turn);
   noteLongService(windows, view, turn);
   if (isRefusalUnasked(p, turn)) return countRefusalUnasked(windows, view);
   if (turn.fromInitiator) countParties(windows, view, sender, receiver, turn);

@@ -72,7 +72,7 @@ export const weighFlow = (windows: Windows, view: DataView, turn: Turn, facts: F
   const lightest = Math.min(weight, weightOfStream(windows, view, facts));
   if (!facts.isExported || facts.seconds < PIECE_MIN_S) return lightest * facts.perSecond;
   // A stream may last for days, so the record of its control connection is renewed before it expires after an hour.
-  if (weight === CALLED_WEIGHT) noteCall(windows, p.destinationHash, p.sourceHash);
+  if (weight === CALLED_WEIGHT) noteCall(windows, view, p.destinationHash, p.sourceHash);
   // If the flow began before the first reported flow, its response or control connection is yet to be reported.
   const isUnderWay = p.second - facts.seconds <= firstSecond || facts.seconds >= WHOLE_MIN_S;
   return Math.min(lightest, isUnderWay ? CALLED_WEIGHT : 1) * facts.perSecond;

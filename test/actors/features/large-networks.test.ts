@@ -124,9 +124,10 @@ test.each([
 
 const MONITOR = '10.9.0.1';
 
-/** Adds the entries that 100,000 connections to the Internet leave. */
+/** Adds the entries that 200,000 connections to the Internet leave. */
 const browse = (windows: Windows): void => {
-  for (let k = 0; k < 200_000; k += 1) acquaint(windows.services, k, 443, windows.second + 100);
+  for (let k = 0; k < 400_000; k += 1) acquaint(windows.services, k, 443, windows.second + 100);
+  for (let k = 0; k < 200_000; k += 1) acquaint(windows.acquaintances, k, 1, windows.second + 100);
 };
 
 /** One packet from the monitor to each of 100 hosts. */
@@ -197,3 +198,32 @@ test.each([
     expect(failures[3]).toBeLessThan(5);
   },
 );
+
+const [RECORDER, CAMERA] = ['10.8.0.1', '10.8.0.2'];
+
+test.each([
+  ['its recorder has called it', RECORDER, CAMERA, 256],
+  ['it has called its recorder', CAMERA, RECORDER, 16],
+])('browsing does not make the video of a camera a flood if %s', (_, client, server, times) => {
+  const windows = newWindows();
+  windowsOf(session(0, client, 50_000, server, 554, 140), windows);
+  browse(windows);
+  const video = Array.from({ length: 1_000 }, (_, k) => ({
+    ...{ atMs: 600_000 + k, from: CAMERA, to: RECORDER, fromPort: 40_000, toPort: 40_002 },
+    ...{ protocol: 17, payload: 1_400 },
+  }));
+  const { of } = lastWindow(windowsOf(video, windows), 'destination', RECORDER, 1_000);
+  expect(of('unansweredUdp')).toBeCloseTo(1_000 / times, -1);
+});
+
+test('nor the responses of a server a scan, if the sensor has missed their requests', () => {
+  const responses = (atMs: number): Packet[] =>
+    round(atMs, { protocol: 17, fromPort: 2_049, toPort: 800 });
+  const windows = newWindows();
+  windowsOf(
+    responses(0).flatMap((one) => answered(one).reverse()),
+    windows,
+  );
+  browse(windows);
+  expect(failuresIn(responses(600_000), windows)).toBe(0);
+});

@@ -149,7 +149,7 @@ test('sizes and hashes of the tables stay as they are, or files of this version 
   const hashOf = (bytes: Buffer): string =>
     createHash('sha256').update(bytes).digest('hex').slice(0, 16);
   expect(hashOf(words.subarray(0, -OWN_SERVICES_BYTES))).toBe('1c9e3274c2932247');
-  expect(hashOf(words.subarray(-OWN_SERVICES_BYTES))).toBe('6602749703ea1041');
+  expect(hashOf(words.subarray(-OWN_SERVICES_BYTES))).toBe('2fdb3c07c46b0c45');
 });
 
 test('a file without the table of internal services is used', async () => {
