@@ -209,7 +209,10 @@ const isAmongSharers = (
 };
 
 const isSuccess = (turn: Turn, protocol: number): boolean =>
-  turn.completed || turn.settled || (turn.answered && (protocol !== TCP || turn.fromInitiator));
+  turn.completed ||
+  turn.settled ||
+  turn.isOvertaken ||
+  (turn.answered && (protocol !== TCP || turn.fromInitiator));
 
 /** A health check needs no more than the server's SYN-ACK. */
 export const isPassedCheck = (turn: Turn): boolean => turn.withdrawn && turn.isRoutine;

@@ -110,6 +110,22 @@ const onUnaskedAnswer = (table: Connections, at: number, p: Segment): void => {
   if (isProof) table.words[at + E.expected] = p.second;
 };
 
+/**
+ * Where the two directions take different ways to the sensor, a whole short connection can overtake its SYN-ACK. The acknowledgement
+ * that the initiator has sent then shows that its attempt did not fail.
+ */
+const onSynAck = ({ turn, words }: Connections, at: number, p: Segment): void => {
+  const state = words[at + E.state];
+  turn.isOvertaken =
+    (state === STATE.unheard || state === STATE.closed) &&
+    words[at + E.answerNext] === 0 &&
+    words[at + E.expected] === p.sequence + 1;
+  if (state !== STATE.begun && !turn.isOvertaken) return;
+  words[at + E.expected] = words[at + E.answerNext] = p.sequence + 1;
+  if (state === STATE.begun) words[at + E.state] = STATE.answered;
+  turn.answered = true;
+};
+
 const onInitiator = (table: Connections, at: number, p: Segment): void => {
   const { turn } = table;
   const state = table.words[at + E.state];
@@ -251,10 +267,7 @@ export const followTcp = (
   if (state === STATE.lone) onLone(table, at, p, source, destination);
   else if (state === STATE.unaskedAnswer) onUnaskedAnswer(table, at, p);
   else if ((flags & (syn | ack)) === (syn | ack)) {
-    if (turn.fromInitiator || state !== STATE.begun) return;
-    table.words[at + E.expected] = table.words[at + E.answerNext] = p.sequence + 1;
-    table.words[at + E.state] = STATE.answered;
-    turn.answered = true;
+    if (!turn.fromInitiator) onSynAck(table, at, p);
     return;
   } else if ((flags & syn) !== 0) return;
   else if (turn.fromInitiator) onInitiator(table, at, p);

@@ -32,6 +32,8 @@ export type Turn = {
   again: boolean;
   /** The initiator went on although no answer was seen. */
   engaged: boolean;
+  /** The answer was seen only after the initiator had acknowledged it. */
+  isOvertaken: boolean;
   /** The packet begins a request: it is the initiator's first payload, or its first after a response. */
   asked: boolean;
   /** The size of the response that preceded this request. */
@@ -98,6 +100,7 @@ export const newTurn = (): Turn => ({
   settled: false,
   again: false,
   engaged: false,
+  isOvertaken: false,
   asked: false,
   readBytes: 0,
   stalled: false,
@@ -127,7 +130,7 @@ export const newTurn = (): Turn => ({
 
 export const clearTurn = (turn: Turn): void => {
   turn.began = turn.attempt = turn.answered = turn.completed = turn.isProven = false;
-  turn.refused = turn.closed = turn.probed = turn.unanswered = false;
+  turn.refused = turn.closed = turn.probed = turn.unanswered = turn.isOvertaken = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
   turn.stalled = turn.resumed = turn.isSwollen = turn.withdrawn = turn.isRoutine = false;
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;

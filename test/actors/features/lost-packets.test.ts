@@ -2,8 +2,10 @@
 import { expect, test } from 'vitest';
 import {
   ACK,
+  FIN_ACK,
   lastWindow,
   type Packet,
+  RST,
   SYN,
   SYN_ACK,
   windowsOf,
@@ -69,5 +71,26 @@ test.each([[[1]], [[0, 1]], [[0, 1, 2]]])(
     });
     const windows = windowsOf([...without(CLIENT_FIRST, lost), ...pictures]);
     expect(lastWindow(windows, 'destination', CLIENT, 1_000).of('unansweredUdp')).toBeLessThan(60);
+  },
+);
+
+/** A check that a port is open, where the copies of the server's packets arrive after all those of the client. */
+const overtaken = (endFlags: number, acknowledgement: number): Packet[] =>
+  without(
+    [
+      HANDSHAKE[0]!,
+      { ...out, sequence: 101, acknowledgement },
+      { ...out, sequence: 101, acknowledgement, flags: endFlags },
+      HANDSHAKE[1]!,
+    ],
+    [],
+  );
+
+test.each([ACK, RST, FIN_ACK])(
+  'a connection has not failed if its ACK, and a segment with flags %i, overtake the SYN-ACK',
+  (endFlags) => {
+    const window = ofClient(overtaken(endFlags, 901));
+    expect([window.of('failedPairs'), window.of('synAck')]).toEqual([0, 1]);
+    expect(ofClient(overtaken(endFlags, 902)).of('failedPairs')).toBe(1);
   },
 );
