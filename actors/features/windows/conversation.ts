@@ -26,6 +26,8 @@ export const STATE = {
   reset: 11,
   /** The responder has sent a FIN, and the initiator has sent nothing since. */
   left: 12,
+  /** The SYN-ACK was seen after its acknowledgement. The initiator's next segment completes the handshake. */
+  overtaken: 13,
 } as const;
 
 export const WAIT = {

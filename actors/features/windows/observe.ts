@@ -129,7 +129,9 @@ export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort:
   if (turn.answered && !turn.fromInitiator && windows.segment.protocol === TCP)
     plus(host, C.synAck);
   if (rst && windows.segment.protocol === TCP) plus(host, C.rst);
-  if (turn.completed) plus(host, C.handshakes);
+  // For a server, an overtaken handshake counts with its SYN-ACK, because the client may have nothing left to send.
+  const isEarly = turn.isOvertaken && host.side === 'destination';
+  if (isEarly ? turn.answered : turn.completed) plus(host, C.handshakes);
   if (turn.probed) plus(host, C.probes);
   if (turn.engaged) plus(host, C.engaged);
   if (turn.isSwollen) plus(host, C.swollenEchoes);

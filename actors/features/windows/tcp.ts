@@ -124,13 +124,19 @@ const onSynAck = ({ turn, words }: Connections, at: number, p: Segment): void =>
   words[at + E.expected] = words[at + E.answerNext] = p.sequence + 1;
   if (state === STATE.begun) words[at + E.state] = STATE.answered;
   turn.answered = true;
+  if (state !== STATE.unheard) return;
+  words[at + E.state] = STATE.overtaken;
+  // The responses that were inferred from acknowledgements are still to come, and would count twice.
+  words[at + E.answerBytes] = words[at + E.answered] = 0;
 };
 
 const onInitiator = (table: Connections, at: number, p: Segment): void => {
   const { turn } = table;
   const state = table.words[at + E.state];
   const isFirst = table.words[at + E.bytes]! === 0;
-  if (state === STATE.answered && p.acknowledgement === table.words[at + E.expected]) {
+  turn.isOvertaken = state === STATE.overtaken;
+  const isProof = state === STATE.answered && p.acknowledgement === table.words[at + E.expected];
+  if (isProof || turn.isOvertaken) {
     table.words[at + E.state] = STATE.complete;
     table.words[at + E.expected] = p.second;
     turn.completed = true;

@@ -94,3 +94,23 @@ test.each([ACK, RST, FIN_ACK])(
     expect(ofClient(overtaken(endFlags, 902)).of('failedPairs')).toBe(1);
   },
 );
+
+test.each([ACK, RST, FIN_ACK])('nor is it half-open at its server (flags %i)', (endFlags) => {
+  const checks = Array.from({ length: 21 }, (_, k) =>
+    overtaken(endFlags, 901).map((one) => ({
+      ...one,
+      [one.from === CLIENT ? 'fromPort' : 'toPort']: 50_000 + k,
+    })),
+  );
+  const window = lastWindow(windowsOf(checks.flat()), 'destination', SERVER, 10_000);
+  expect(window.of('handshakes')).toBe(21);
+});
+
+test('an overtaken handshake counts once for each side if the connection goes on', () => {
+  const [syn, synAck, ack, request, ...rest] = CLIENT_FIRST;
+  const packets = [...PINGS, ...without([syn!, ack!, request!, synAck!, ...rest], [])];
+  const toServer = PINGS.map((one) => (one.from === CLIENT ? { ...one, to: SERVER } : one));
+  const windows = windowsOf([...toServer, ...packets]);
+  expect(lastWindow(windows, 'source', CLIENT, 10_000).of('handshakes')).toBe(1);
+  expect(lastWindow(windows, 'destination', SERVER, 10_000).of('handshakes')).toBe(1);
+});
