@@ -133,15 +133,26 @@ const show = (io: CliIo, letters: readonly DeadLetter[]): void => {
 
 const replayed = (io: CliIo, results: readonly Replayed[], dryRun: boolean): number => {
   const failures = results.filter(({ outcome }) => outcome.outcome !== 'ok');
+  const faults = results.flatMap(({ unmarked }) => unmarked ?? []);
+  const ok = failures.length + faults.length === 0;
   if (io.json) {
-    const letters = results.map(({ letter, outcome }) => ({ ...summary(letter), ...outcome }));
-    io.out(JSON.stringify({ ok: failures.length === 0, dryRun, letters }));
+    const letters = results.map(({ letter, outcome, unmarked }) => ({
+      ...summary(letter),
+      ...outcome,
+      unmarked,
+    }));
+    io.out(JSON.stringify({ ok, dryRun, letters }));
   } else {
     for (const { letter, outcome } of results) io.out(`${lineOf(letter)}  ${outcome.outcome}`);
     const done = results.length - failures.length;
     io.out(dryRun ? `${done} would be replayed` : `${done} replayed, ${failures.length} refused`);
+    if (faults.length > 0) {
+      io.err(
+        `error: ${faults.length} of the replayed letters could not be marked in ${TOPICS.dlq} (${faults[0]}): they stay in the list, and another replay publishes them again`,
+      );
+    }
   }
-  return failures.length === 0 ? EXIT.ok : EXIT.failure;
+  return ok ? EXIT.ok : EXIT.failure;
 };
 
 const act = async (io: CliIo, bus: Bus, settings: BusConfig, request: Request): Promise<number> => {

@@ -147,6 +147,8 @@ export const oncePerMessage = (letters: readonly DeadLetter[]): readonly DeadLet
 export type Replayed = {
   readonly letter: DeadLetter;
   readonly outcome: PublishOutcome | { readonly outcome: 'truncated' };
+  /** Why the bus did not take the marker of a replayed message, whose letters then stay in the list. */
+  readonly unmarked?: string;
 };
 
 /** Whether the letter was too large for the bus, and was stored without the bytes that a replay needs. */
@@ -211,6 +213,21 @@ const noteOf = ({ letter, outcome }: Replayed, names: (topic: string) => string)
   ];
 };
 
+/** Writes the markers of the messages that were replayed, and notes in the results which ones the bus did not take. */
+const marked = async (
+  bus: Bus,
+  names: (topic: string) => string,
+  results: readonly Replayed[],
+): Promise<readonly Replayed[]> => {
+  const notes = results.flatMap((one) => noteOf(one, names));
+  const outcomes = [...(await published(bus, notes))];
+  return results.map((one) => {
+    if (one.outcome.outcome !== 'ok') return one;
+    const { outcome } = outcomes.shift()!;
+    return outcome === 'ok' ? one : { ...one, unmarked: outcome };
+  });
+};
+
 /**
  * Publishes the original bytes and keys to their original topics in batches, and writes the replay markers after each batch. Once the
  * bus is unavailable for a batch, all later letters are reported as `unavailable` too. After a crash between a batch and its markers,
@@ -231,11 +248,7 @@ export const replay = async (
           part.map((letter) => messageOf(letter, names)),
         );
     const done = part.map((letter, k) => ({ letter, outcome: outcomes[k]! }));
-    await published(
-      bus,
-      done.flatMap((one) => noteOf(one, names)),
-    );
-    results.push(...done);
+    results.push(...(await marked(bus, names, done)));
     isAway = outcomes.some(({ outcome }) => outcome === 'unavailable');
   }
   return results;

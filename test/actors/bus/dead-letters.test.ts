@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { config } from '#actors/bus/config.ts';
 import { letterOf, readLetters, replay } from '#actors/bus/dead-letters.ts';
@@ -205,6 +206,22 @@ test('a letter that was stored without its bytes is not replayed, and stays in t
   expect(done.out).toMatch(/2\/41 +why +truncated\n1 replayed, 1 refused/);
   expect(done.code).toBe(1);
   expect(lettersOf((await dlq('list', '-o', 'json')).out)).toMatchObject([{ offset: 41 }]);
+});
+
+test('a replay whose markers the bus does not take says that the letters stay in the list', async () => {
+  const bus = await open();
+  await bus.publish([letter('unmarked', 51, 'again')]);
+  await bus.close();
+  const db = new DatabaseSync(path.join(folder.path, 'bus', EMBEDDED_FILE));
+  onTestFinished(() => db.close());
+  db.exec(`CREATE TRIGGER no_markers BEFORE INSERT ON records WHEN new.topic = '${TOPICS.dlq}'
+           BEGIN SELECT raise(ABORT, 'the disk is full'); END`);
+  const done = await dlq('replay', '--code', 'unmarked');
+  const json = await dlq('replay', '--code', 'unmarked', '-o', 'json');
+  db.exec('DROP TRIGGER no_markers');
+  expect(done).toMatchObject({ code: 1, out: expect.stringContaining('1 replayed, 0 refused') });
+  expect(done.err).toMatch(/1 of the replayed letters could not be marked/);
+  expect(JSON.parse(json.out)).toMatchObject({ ok: false, letters: [{ unmarked: 'unavailable' }] });
 });
 
 test('a replay goes in parts that a bus can take, and again where it was away for a moment', async () => {
