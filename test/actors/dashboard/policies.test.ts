@@ -142,20 +142,21 @@ test('missing traffic is not blamed on age alone (needs chromium)', WITH_BROWSER
 });
 
 /** Makes the page poll for the node's overview, and changes what that says of the agent. */
-const withAgent = async (page: Page, change: (agent: object) => object | null): Promise<void> => {
+const withAgent = async (page: Page, change: (agent: object) => object): Promise<void> => {
   await page.route('**/api/v1/live', (route) => route.abort());
   await page.route('**/api/v1/dashboard/overview', async (route) => {
     const overview = (await (await fetch(route.request().url())).json()) as { enforcement: object };
-    await route.fulfill({ json: { ...overview, enforcement: change(overview.enforcement) } });
+    await route.fulfill({ json: { ...overview, ...change(overview.enforcement) } });
   });
 };
 
 test(
-  'a node without an agent does not say that a policy is not in force (needs chromium)',
+  'a node without an agent does not say that a policy is not in force, but one with a silent agent does (needs chromium)',
   WITH_BROWSER,
   async () => {
     const page = await newPage();
-    await withAgent(page, () => null);
+    const stalled: string[] = [];
+    await withAgent(page, () => ({ enforcement: null, stalled }));
     const policies = [{ ...policyAt(0, Date.now()), enforcement: null }];
     await answer(page, '/policies?*', { policies, activeInState: 1, next: null });
     const anomalies = [reportAt(0, Date.now())];
@@ -164,6 +165,10 @@ test(
     await page.getByText('agreed by the committee').waitFor();
     const said = await page.getByLabel('The gravest attack').textContent();
     expect(said).not.toMatch(/not in force|not yet/);
+    stalled.push('enforcement');
+    await page.clock.fastForward(3000);
+    await page.getByText('The firewall agent does not answer').first().waitFor();
+    expect(await page.getByLabel('The gravest attack').textContent()).toContain('not in force');
   },
 );
 
@@ -173,7 +178,9 @@ test(
   async () => {
     const page = await newPage();
     let knownPackets = 7;
-    await withAgent(page, (agent) => ({ ...agent, packets: { drop: 10 * knownPackets } }));
+    await withAgent(page, (agent) => ({
+      enforcement: { ...agent, packets: { drop: 10 * knownPackets } },
+    }));
     const policy = policyAt(0, Date.now());
     await page.route('**/api/v1/policies?*', (route) => {
       const policies = [{ ...policy, enforcement: { ...policy.enforcement, knownPackets } }];

@@ -16,7 +16,9 @@ export const useAttacks = (
   const older = usePolicyPages(ACTIVE, hasOlder);
   const pages = hasOlder ? older.data?.pages : undefined;
   const policies = useMerged(first, pages, nowMs);
-  const hasAgent = useLive().overview?.enforcement !== null;
+  const { enforcement, stalled = [] } = useLive().overview ?? {};
+  // An agent that does not answer is missing from the overview too.
+  const hasAgent = enforcement !== null || stalled.includes('enforcement');
   const attacks = useMemo(() => {
     const all = reported && attacksOf(reported, first && policies, hasAgent);
     // After a burst of new policies, some lie between the newest and the pages until those are loaded again.
