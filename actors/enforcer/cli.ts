@@ -23,6 +23,8 @@ import { summaries } from './summaries.ts';
 const SET = { set: { type: 'string', multiple: true } } as const;
 const PANIC_MS_MIN = 1000;
 const PANIC_MS_MAX = 86_400_000;
+const NOT_CLEARED =
+  'rules may still be in force: a running agent keeps trying to remove them; without one, repeat this command';
 
 const configOf = (actor: ActorView): EnforcerConfig => config.parse(actor.config);
 
@@ -147,7 +149,9 @@ Those that have not expired come into force when the brake ends.
     const until = Number.isFinite(untilMs)
       ? `until ${new Date(untilMs).toISOString()}`
       : 'until somebody ends it with --end';
-    io.out(`${until} nothing is enforced; audit: ${auditFile(dataDir)}`);
+    const audit = `audit: ${auditFile(dataDir)}`;
+    if (isCleared) io.out(`${until} nothing is enforced; ${audit}`);
+    else io.err(`the brake is pulled ${until}, but ${NOT_CLEARED}; ${audit}`);
     await tellReach(io, topology, true);
     return isCleared ? EXIT.ok : EXIT.failure;
   },

@@ -5,6 +5,7 @@ import { prepare } from '#actors/enforcer/cli.ts';
 import { config } from '#actors/enforcer/config.ts';
 import { writeKeyPair } from '#native/crypto.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
+import { commandLine } from '#test/kit/node/command-line.ts';
 import { cybermesh, ROOT } from '#test/kit/node/processes.ts';
 import { committedPolicy, orderedPolicy, updateOf } from '../../actors/enforcer/policies.ts';
 import { type Agent, agentIn } from '../firewall/agent.ts';
@@ -187,6 +188,15 @@ test('the command panic removes what is ours beside a stopped agent, and nothing
   expect(pulled).toMatchObject({ code: 0 });
   expect(pulled.stdout).toMatch(/nothing of ours is in force \(kubernetes\)/);
   expect(world.names()).toEqual(['database']);
+});
+
+test('the command panic does not say that nothing is enforced if the rules have stayed', async () => {
+  await agent.receive(updateOf(policy));
+  world.api.may = () => false;
+  const { code, out, err } = await commandLine('panic', LOCAL, ...words());
+  expect(world.reaches(ATTACKER)).toBe(false);
+  expect(out).not.toContain('nothing is enforced');
+  expect([code, err]).toEqual([1, expect.stringContaining('rules may still be in force')]);
 });
 
 const viewOf = (over: object) => ({
