@@ -75,6 +75,23 @@ const queue = () => {
   };
 };
 
+/**
+ * Comparisons are asked for by a timer, so they pile up while the backend is slower than that. Of those that are waiting when one ends,
+ * only the newest is made. It keeps its place among the writes, because its policies are those of the moment when it was asked for.
+ */
+const newestOnly = (inTurn: ReturnType<typeof queue>): ReturnType<typeof queue> => {
+  let [asked, next] = [0, 0];
+  return (work) => {
+    const own = ++asked;
+    return inTurn(async () => {
+      if (own < next) return;
+      await work().finally(() => {
+        next = asked;
+      });
+    });
+  };
+};
+
 export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
   const disk = openDisk(join(port.dataDir, 'enforcer.sqlite'));
   const genesis = readGenesis(port.node.genesis);
@@ -82,22 +99,22 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
   const brake = brakeReader(config, port);
   const survey = surveys(config, backend, port);
   const inTurn = queue();
+  const compareInTurn = newestOnly(inTurn);
   const keys = join(port.node.dataDir, 'keys');
   const pair = readPrivateKey(isAbsolute(config.key) ? config.key : join(keys, config.key));
   const verifications = verificationPool(port);
   const deliver = (message: Self): void => {
-    // Each command yields one result, and commands are batched per fetch, so a full mailbox here is a bug.
+    // Each command yields at most one result, and commands are batched per fetch, so a full mailbox here is a bug.
     if (!port.deliver(message))
       throw new Error('the mailbox of the enforcer has no room for its own result');
   };
-  const equalize = (desired: readonly Entry[], how: typeof reconcile) =>
-    inTurn(async () => {
-      const why = brake();
-      const found = await (why === undefined
-        ? how(backend, desired, port.now)
-        : suspend(backend, desired, why));
-      deliver({ kind: 'reconciled', desired, found });
-    });
+  const equalize = async (desired: readonly Entry[], how: typeof reconcile): Promise<void> => {
+    const why = brake();
+    const found = await (why === undefined
+      ? how(backend, desired, port.now)
+      : suspend(backend, desired, why));
+    deliver({ kind: 'reconciled', desired, found });
+  };
   const clear = async (): Promise<Fault | undefined> => {
     let fault: Fault | undefined;
     await inTurn(async () => {
@@ -135,8 +152,8 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
       acked: ({ id }) => {
         disk.acked(id);
       },
-      restore: (desired) => equalize(desired, restore),
-      reconcile: (desired) => equalize(desired, reconcile),
+      restore: (desired) => inTurn(() => equalize(desired, restore)),
+      reconcile: (desired) => compareInTurn(() => equalize(desired, reconcile)),
       ...brakeCommands(config, { ...port, brake, clear, deliver }),
       survey: unlessRunning(async () => deliver({ kind: 'surveyed', host: await survey() })),
     },

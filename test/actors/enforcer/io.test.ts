@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { config } from '#actors/enforcer/config.ts';
 import type { Self } from '#actors/enforcer/core.ts';
 import { io } from '#actors/enforcer/io.ts';
+import type { Entry } from '#actors/enforcer/policies/registry.ts';
 import { writeKeyPair } from '#native/crypto.ts';
 import { portOf } from '#test/kit/chain/executor-host.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -47,6 +48,21 @@ test('a firewall that the brake has cleared confirms the removals that it had re
   await commands.reconcile([]);
   await close?.();
   expect(told).toMatchObject([{ kind: 'reconciled', found: { isEqual: true } }]);
+});
+
+test('of the comparisons that pile up behind a slow one only the newest is made', async () => {
+  const key = path.join(folder.path, 'agent.pem');
+  writeKeyPair(key);
+  const compared: (readonly Entry[])[] = [];
+  const port = {
+    ...portOf<Self>(folder.path, genesis, []),
+    deliver: (message: Self) => message.kind !== 'reconciled' || compared.push(message.desired) > 0,
+  };
+  const { commands, close } = await io(config.parse({ key }), port);
+  const asked = Array.from({ length: 10 }, (): readonly Entry[] => []);
+  await Promise.all(asked.map((desired) => commands.reconcile(desired)));
+  await close?.();
+  expect(compared.map((desired) => asked.indexOf(desired))).toEqual([0, 9]);
 });
 
 const nothing = { entries: [], forgotten: [], positions: [], admitted: [] };
