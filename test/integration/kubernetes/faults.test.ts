@@ -145,6 +145,15 @@ test('a program that gives the token is run, and its failure is not blamed on th
   expect(reasonOf(outcome)).toMatch(/credentials of user agent.*the session has expired/);
 });
 
+test.each([
+  ['exit 3', 'sh exited with code 3'],
+  ['kill -9 $$', 'sh was ended by SIGKILL'],
+  ['true', 'sh printed no ExecCredential'],
+  ['echo {}', 'sh printed no ExecCredential'],
+])('a program that gives neither a token nor a reason (%s) is named', async (script, said) => {
+  expect(reasonOf(await tried(withUser(helper(script))))).toContain(`cannot be obtained: ${said}`);
+});
+
 test('a program that waits for a login is ended in time, with those that it has started', async () => {
   const file = path.join(world.folder, 'pid');
   const script = `while [ -d ${world.folder} ]; do sleep 1; done & echo $$ $! > ${file}; read password`;
@@ -155,16 +164,6 @@ test('a program that waits for a login is ended in time, with those that it has 
   await expect.poll(() => pids.map(isRunning)).toEqual([false, false]);
 });
 
-test('the brake clears the other namespaces when one of them may no longer be read', async () => {
-  world.api.cluster.namespaces.push('shop');
-  const both = world.backend({ namespaces: ['shop', 'web'] });
-  await bring(both, blocked());
-  // The RoleBinding of a namespace is deleted with the namespace.
-  world.api.may = ({ namespace }) => namespace !== 'shop';
-  expect(await both.clear()).toMatchObject({ ok: false, error: { code: 'no-permission' } });
-  expect(world.reaches(ATTACKER)).toBe(true);
-});
-
 test('the brake does not ask for credentials that it cannot get once for each namespace', async () => {
   const file = path.join(world.folder, 'runs');
   const user = helper(`printf x >> ${file}; exit 1`);
@@ -172,13 +171,6 @@ test('the brake does not ask for credentials that it cannot get once for each na
   const cleared = await world.backend({ kubeconfig, namespaces: ['a', 'b', 'c'] }).clear();
   expect(cleared).toMatchObject({ ok: false, error: { code: 'bad-kubeconfig' } });
   expect(readFileSync(file, 'utf8')).toBe('x');
-});
-
-test('a namespace that is not there is named', async () => {
-  const other = world.backend({ namespaces: ['web', 'nowhere'] });
-  const probed = await other.probe();
-  expect(probed).toMatchObject({ ok: false, error: { code: 'rejected' } });
-  expect(JSON.stringify(probed)).toMatch(/namespace nowhere is not there.*kubernetes\.namespaces/);
 });
 
 test('a server that is busy is asked again when it says, and no more often than five times', async () => {

@@ -161,3 +161,17 @@ test('a comparison that cannot read one namespace ends a failed policy in the ot
   expect(found.fault).toMatchObject({ code: 'no-permission' });
   expect(denied()).toEqual([KEPT]);
 });
+
+test('the brake clears the other namespaces when one of them may no longer be read', async () => {
+  // The RoleBinding of a namespace is deleted with the namespace.
+  world.api.may = ({ namespace }) => namespace !== 'shop';
+  expect(await backend.clear()).toMatchObject({ ok: false, error: { code: 'no-permission' } });
+  expect(denied()).toEqual([]);
+});
+
+test('a namespace that is not there is named', async () => {
+  const other = world.backend({ namespaces: ['web', 'nowhere'] });
+  const probed = await other.probe();
+  expect(probed).toMatchObject({ ok: false, error: { code: 'rejected' } });
+  expect(JSON.stringify(probed)).toMatch(/namespace nowhere is not there.*kubernetes\.namespaces/);
+});

@@ -19,7 +19,7 @@ import type {
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backend.ts';
 import { type ApiFault, answerFault, connectionFault, credentialsFault } from './faults.ts';
-import { endProgram } from './token-program.ts';
+import { endProgram, failureOf } from './token-program.ts';
 
 export type ConnectionOptions = {
   /** Path of the kubeconfig file. If it is '', the service account of this process's pod is used. */
@@ -130,7 +130,7 @@ const authenticate = (config: KubeConfig, context: RequestContext, timeoutMs: nu
     });
     config
       .applySecurityAuthentication(context)
-      .then(resolve, (why: Error) => fail(why.message))
+      .then(resolve, (why: Error) => fail(failureOf(program, why)))
       .finally(() => clearTimeout(timer));
   });
 

@@ -1,4 +1,4 @@
-/** Ends the program that a kubeconfig names for the token. */
+/** Ends the program that a kubeconfig names for the token, and explains its failure. */
 import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 
@@ -31,4 +31,15 @@ export const endProgram = ({ pid, exitCode, signalCode, stdio }: ChildProcess): 
   if (pid !== undefined && exitCode === null && signalCode === null) killTree(pid);
   // A process that has left its parent may keep the pipes open.
   for (const pipe of stdio) pipe?.destroy();
+};
+
+/** The client reports only what the program wrote to stderr, which may be nothing, and throws over output of another shape. */
+export const failureOf = (program: ChildProcess | undefined, why: Error): string => {
+  if (program === undefined) return why.message;
+  const { spawnfile, exitCode, signalCode } = program;
+  if (why instanceof SyntaxError || why instanceof TypeError) {
+    return `${spawnfile} printed no ExecCredential`;
+  }
+  if (why.message.trim() !== '') return why.message;
+  return `${spawnfile} ${signalCode === null ? `exited with code ${exitCode}` : `was ended by ${signalCode}`}`;
 };
