@@ -206,6 +206,12 @@ test('a web page in place of the API is told as such', async () => {
   expect(await backend.clear()).toMatchObject({ ok: false, error: { code: 'unreachable' } });
 });
 
+test('JSON of another service in place of the API is told as such', async () => {
+  world.api.before = () => 'other-json';
+  expect(reasonOf(await tried())).toMatch(/not that of a Kubernetes API server/);
+  expect(await backend.clear()).toMatchObject({ ok: false, error: { code: 'unreachable' } });
+});
+
 test('a server that never answers fails the batch in time, and later the same write succeeds', async () => {
   const brief = world.backend({ timeoutMs: 300 });
   failing('hang', 1, isWrite);

@@ -34,6 +34,7 @@ export type Asked = {
 export type Fault =
   | (Partial<Refusal> & { readonly status: number; readonly retryAfterS?: number })
   | 'login-page'
+  | 'other-json'
   | 'reset'
   | 'hang';
 
@@ -254,7 +255,9 @@ const answerRest = ({ cluster }: FakeApi, asked: Asked): object => {
   if (resource === 'apps/daemonsets') return page(cluster.daemonSets.map(daemonSetOf), asked, '1');
   if (resource === 'configmaps') {
     const data = cluster.configMaps[`${namespace}/${name}`];
-    return data === undefined ? absent(asked) : { metadata: { name, namespace }, data };
+    return data === undefined
+      ? absent(asked)
+      : { kind: 'ConfigMap', metadata: { name, namespace }, data };
   }
   if (resource === 'pods') {
     const selector = selectorOf(query.get('labelSelector') ?? '');
@@ -294,6 +297,7 @@ const answer = (api: FakeApi, request: IncomingMessage, body: string, response: 
   if (fault === 'hang') return;
   if (fault === 'login-page')
     return void response.setHeader('content-type', 'text/html').end('<p>');
+  if (fault === 'other-json') return send(response, 200, {});
   if (fault === 'reset') return void request.socket.destroy();
   if (fault !== undefined) return refuse(response, { reason: '', message: '', ...fault });
   if (request.headers.authorization !== `Bearer ${api.token}`) {

@@ -158,6 +158,15 @@ const credentials = (client: Client, options: ConnectionOptions, first: KubeConf
   };
 };
 
+const notKubernetes = (what: string): Error =>
+  new Error(`the answer (${what}) is not that of a Kubernetes API server`);
+
+/** The client takes any JSON for the object that it expects. Every answer of an API server names its kind. */
+const checked = <T>(answer: T): T => {
+  if (answer instanceof Object && 'kind' in answer) return answer;
+  throw notKubernetes('JSON without a kind');
+};
+
 /** Changes each request: a patch becomes an apply, and all requests have a deadline and share a connection. */
 const requests = (timeoutMs: number) => {
   let dispatcher: Dispatcher | undefined;
@@ -170,11 +179,11 @@ const requests = (timeoutMs: number) => {
       if (dispatcher !== undefined) context.setDispatcher(dispatcher);
       return context;
     },
-    // The client takes any text for an object without fields, such as the login page of a proxy.
+    // The login page of a proxy, for example.
     post: async (context: ResponseContext) => {
       const type = context.headers['content-type'] ?? 'no content type';
       if (context.httpStatusCode >= 300 || type.includes('json')) return context;
-      throw new Error(`the answer (${type}) is not that of a Kubernetes API server`);
+      throw notKubernetes(type);
     },
     /** Closes the connection, so that the next request reads the certificates again. */
     forget: (): Promise<void> => {
@@ -218,7 +227,7 @@ export const connect = async (options: ConnectionOptions): Promise<Result<Connec
   };
   const once = async <T>(what: string, work: (clients: Clients) => Promise<T>) => {
     try {
-      return ok(await work(clients));
+      return ok(checked(await work(clients)));
     } catch (error) {
       if (!isAnswer(error)) {
         await forget();
