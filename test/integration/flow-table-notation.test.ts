@@ -49,4 +49,18 @@ describe.skipIf(!hasPostgres)(`the first page of a table of flows ${NEEDS_POSTGR
     const sessions = "SELECT 1 FROM pg_stat_activity WHERE application_name = 'cybermesh'";
     await expect.poll(async () => (await server.execute(sessions)).rowCount).toBe(0);
   });
+
+  test('a byte that is no UTF-8 in a SQL_ASCII database does not stop the reading', async () => {
+    await server.execute("CREATE DATABASE bytes ENCODING 'SQL_ASCII' TEMPLATE template0");
+    const execute = (sql: string) => server.execute(sql, 'bytes');
+    await fillFlowTable({ ...server, execute }, 'flows', 1);
+    await execute(String.raw`ALTER TABLE flows ADD label TEXT DEFAULT E'Web Attack \x96 XSS'`);
+    const url = server.url.replace(/postgres$/, 'bytes');
+    const pages = openPages({ url, table: 'flows', key: 'id' } as PostgresConfig, {
+      emit: () => undefined,
+      log: (_level, text, fields) => expect.fail(`${text}: ${fields?.reason}`),
+    });
+    const page = await pages.fetch(undefined, 10).finally(pages.close);
+    expect(page?.rows.map((row) => row.at(-1))).toEqual(['Web Attack \ufffd XSS']);
+  });
 });

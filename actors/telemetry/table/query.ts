@@ -52,6 +52,9 @@ export const BEGIN_READING = [
   'BEGIN READ ONLY',
   "SET LOCAL timezone = 'UTC'",
   "SET LOCAL datestyle = 'ISO'",
+  // Such a database stores any bytes, but refuses a whole page to a UTF-8 client if one of them is invalid.
+  `SELECT set_config('client_encoding', 'SQL_ASCII', true)
+    WHERE current_setting('server_encoding') = 'SQL_ASCII'`,
   `SET LOCAL statement_timeout = ${STATEMENT_MS}`,
   `SET LOCAL idle_in_transaction_session_timeout = ${STATEMENT_MS}`,
 ] as const;
