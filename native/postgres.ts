@@ -60,6 +60,8 @@ export type Remedies = { readonly [code: string]: string };
 
 export const ENCODE = 'percent-encode the special characters of a password';
 
+export const USE_UTF8 = 'use a database that was made with `createdb -E UTF8 -T template0`';
+
 const REMEDIES: Remedies = {
   ERR_INVALID_URL: `${ENCODE}; only database.url may list several hosts`,
   ECONNREFUSED: 'nobody listens there: start the server, or correct host and port of the URL',
@@ -72,6 +74,7 @@ const REMEDIES: Remedies = {
   ETIMEDOUT: 'the server does not answer: look at host, port and firewalls',
   ECONNRESET: 'the connection was cut: the server went away',
   EPIPE: 'the connection was cut: the server went away',
+  '22P05': `its encoding lacks a character: ${USE_UTF8}`,
   '28P01': 'the password is refused: correct it in passwordFile or PGPASSWORD',
   '28000': 'the server does not admit this user: check its pg_hba.conf and the user name',
   '3D000': 'the database does not exist: make it with createdb, or correct the URL',

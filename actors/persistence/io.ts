@@ -3,7 +3,7 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DiskFullError, DiskReadOnlyError, hasRoom, isDiskReadOnly } from '#native/disk.ts';
 import { readGenesis } from '#native/genesis-file.ts';
-import { explainFault, faultCode } from '#native/postgres.ts';
+import { explainFault, faultCode, USE_UTF8 } from '#native/postgres.ts';
 import type { Genesis } from '#proto/genesis.ts';
 import { type RoleBook, roleBook } from '#proto/roles.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
@@ -216,9 +216,19 @@ const claim = async (session: Session) => {
   return { holds: claimed.held, ...standing, ackOffsets };
 };
 
+/** Another encoding works until the chain has a character that it lacks, which may take weeks. SQL_ASCII stores any bytes. */
+const checkEncoding = async (session: Session): Promise<void> => {
+  const { rows } = await opened(session).query('SHOW server_encoding');
+  const encoding = String(rows[0]?.server_encoding);
+  if (encoding === 'UTF8' || encoding === 'SQL_ASCII') return;
+  const text = `the SQL copy will stop at the first character that its encoding lacks: ${USE_UTF8}`;
+  session.port.log('warn', text, { encoding });
+};
+
 const openSession = async (session: Session): Promise<Self> => {
   const { config, port, genesis } = session;
   session.database ??= await open(config, port, session.closing.signal);
+  await checkEncoding(session);
   const standing = await claim(session);
   if (standing.height < lastHeightIn(port.dataDir)) session.deliver({ kind: 'rewound' });
   return { kind: 'opened', validators: validatorIds(genesis), ...standing };

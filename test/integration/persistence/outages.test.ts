@@ -150,6 +150,20 @@ describe.skipIf(!hasPostgres)(`outages of a server ${NEEDS_POSTGRES}`, () => {
     expect(reason).toMatch(/none of its servers takes writes .*ECONNREFUSED.*: it is read-only/);
   });
 
+  test('a database whose encoding lacks characters is named at the start, and when it refuses one', async () => {
+    await server.execute("CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0");
+    const { commands, close, mailbox, said } = await sqlAdapter(urlWith({ pathname: '/latin' }));
+    await commands.open(null);
+    await commands.project(chain.read(1));
+    await close?.();
+    expect(mailbox).toMatchObject([
+      { kind: 'opened' },
+      { kind: 'unavailable', reason: expect.stringMatching(/LATIN1.*createdb -E UTF8/) },
+    ]);
+    expect(said.join('\n')).toMatch(/createdb -E UTF8.*LATIN1/);
+    expect((await opening(server.url)).said).not.toContain('createdb');
+  });
+
   test('with the right authority and name the way to the server is encrypted', async () => {
     const trusted = { sslmode: 'verify-full', sslrootcert: server.certificate };
     expect(await opening(urlWith({ hostname: 'localhost' }, trusted))).toMatchObject({
