@@ -144,5 +144,7 @@ export const explainFault = (fault: unknown, url: string, own: Remedies = {}): s
   const said = text === '' ? code : text;
   const remedy = remedyOf(code, said, own);
   const where = url === 'embedded' ? 'the embedded database' : placeOf(url);
-  return remedy === undefined ? `${where}: ${said}` : `${where}: ${said}; ${remedy}`;
+  // The error of several servers already has the remedy for each.
+  if (remedy === undefined || said.includes(remedy)) return `${where}: ${said}`;
+  return `${where}: ${said}; ${remedy}`;
 };

@@ -1,6 +1,6 @@
 /** Connects to the database server of a URL. If the URL lists several servers, the one that accepts writes is used. */
 import pg from 'pg';
-import { placeOf, serversOf } from '#native/postgres.ts';
+import { explainFault, serversOf } from '#native/postgres.ts';
 
 export type Servers = {
   readonly connect: () => Promise<pg.PoolClient>;
@@ -18,7 +18,7 @@ export const openServers = (config: pg.PoolConfig, onError: (error: Error) => vo
   if (urls.length === 1) return poolOf({});
   /** The server that was used last is tried first. */
   let servers = urls.map((url) => ({
-    place: placeOf(url),
+    url,
     pool: poolOf({ connectionString: url, onConnect: refuseReadOnly }),
   }));
   const connect = async (): Promise<pg.PoolClient> => {
@@ -29,8 +29,7 @@ export const openServers = (config: pg.PoolConfig, onError: (error: Error) => vo
         servers = [server, ...servers.filter((other) => other !== server)];
         return client;
       } catch (fault) {
-        const { message, code } = fault as NodeJS.ErrnoException;
-        reasons.push(`${server.place}: ${message || code}`);
+        reasons.push(explainFault(fault, server.url));
       }
     }
     throw new Error(`none of its servers takes writes (${reasons.join('; ')})`);

@@ -7,6 +7,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { openDatabase } from '#actors/persistence/database.ts';
 import { projectBlocks } from '#actors/persistence/projection.ts';
+import { explainFault } from '#native/postgres.ts';
 import { until } from '#test/kit/actors/system.ts';
 import type { CommittedChain } from '#test/kit/chain/committed-chain.ts';
 import { anomalyTx } from '#test/kit/chain/messages.ts';
@@ -148,6 +149,10 @@ describe.skipIf(!hasPostgres)(`outages of a server ${NEEDS_POSTGRES}`, () => {
     const readOnly = `options=${encodeURIComponent('-c default_transaction_read_only=on')}`;
     const { reason } = await opening(`${url}${url.includes('?') ? '&' : '?'}${readOnly}`);
     expect(reason).toMatch(/none of its servers takes writes .*ECONNREFUSED.*: it is read-only/);
+    const refused = await opening(url.replace(encodeURIComponent(server.password), 'hunter2'));
+    expect(refused.reason).toMatch(/start the server.*correct it in passwordFile/);
+    const slow = new Error(`none (${explainFault(new Error('timeout expired'), server.url)})`);
+    expect(explainFault(slow, url).match(/look at host/g)).toHaveLength(1);
   });
 
   test('a database whose encoding lacks characters is named at the start, and when it refuses one', async () => {
