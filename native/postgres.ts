@@ -102,6 +102,10 @@ const REMEDIES: Remedies = {
 const WORDS: readonly (readonly [RegExp, string])[] = [
   [/hot standby/i, 'it is a standby: give the URL of the primary, or promote it'],
   [
+    /unsupported startup parameter(: | in )options/i,
+    'PgBouncer does not pass these on: remove `options` from the URL or PGOPTIONS, and set them for this user with ALTER ROLE',
+  ],
+  [
     /unsupported startup parameter/i,
     'PgBouncer needs `ignore_startup_parameters = statement_timeout, idle_in_transaction_session_timeout`; then set both timeouts for this user with ALTER ROLE',
   ],

@@ -92,4 +92,10 @@ describe.skipIf(!canRun)('behind a pooler (needs postgres and pgbouncer)', () =>
     expect(await database.transaction(newestHeight)).toBe(0);
     await database.close();
   });
+
+  test('a search_path in the URL is refused with another remedy than the timeouts', async () => {
+    const url = `${await pooler('ignore_startup_parameters = statement_timeout, idle_in_transaction_session_timeout')}?options=-c%20geqo%3Doff%20-c%20search_path%3Dmesh`;
+    const fault = await openDatabase({ ...server.settings, url }).catch((one: unknown) => one);
+    expect(explainFault(fault, url)).toMatch(/remove `options` from the URL.*ALTER ROLE/);
+  });
 });
