@@ -82,11 +82,12 @@ const markIn = ({ queries }: Mirror): { readonly mark: string; readonly batches:
 const refill = async (mirror: Mirror): Promise<void> => {
   const { store, queries, link } = mirror;
   const mark = randomUUID();
+  // This comes first, or the whole history would be queued at each attempt while Redis refuses writes.
+  await link.run((redis) => redis.set(KEYS.mark, mark));
   store.transaction(() => {
     queries.dueSince.run(horizonOf(mirror));
     queries.setMark.run(mark);
   });
-  await link.run((redis) => redis.set(KEYS.mark, mark));
 };
 
 /** A Redis that lacks our mark or some of our batches is filled again. */

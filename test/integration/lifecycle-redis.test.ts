@@ -1,12 +1,14 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { config } from '#actors/feedback/config.ts';
 import { io } from '#actors/feedback/io.ts';
 import type { Anomaly } from '#actors/feedback/lifecycle.ts';
 import { type LifecycleState, STATES } from '#actors/feedback/protocol.ts';
 import type { Self } from '#actors/feedback/state.ts';
+import { STORE_FILE } from '#actors/feedback/store.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
@@ -258,5 +260,21 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     await server.send('FLUSHALL');
     put(anomaly('b', 'PUBLISHED'));
     await expect.poll(() => count('PUBLISHED')).toBe(2);
+  });
+
+  test('a Redis that refuses writes does not have the whole history queued at each attempt', async () => {
+    const dataDir = freshFolder();
+    await server.send('CONFIG', 'SET', 'maxmemory', '1');
+    const makeRoom = async () => void (await server.send('CONFIG', 'SET', 'maxmemory', '0'));
+    closing.push(makeRoom);
+    const { put, said } = await feedbackOf(settings(), dataDir);
+    put(anomaly('a', 'PUBLISHED'));
+    await expect.poll(() => said.join('\n')).toContain('its memory is full');
+    const store = new DatabaseSync(join(dataDir, STORE_FILE), { readOnly: true });
+    closing.push(() => store.close());
+    expect(store.prepare('SELECT version FROM mirror_due').all()).toEqual([{ version: 1 }]);
+    await makeRoom();
+    await server.send('CLIENT', 'KILL', 'TYPE', 'normal');
+    await expect.poll(() => count('PUBLISHED')).toBe(1);
   });
 });
