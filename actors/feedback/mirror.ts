@@ -164,6 +164,9 @@ const forgetOld = async (mirror: Mirror): Promise<void> => {
   }
 };
 
+const showDue = ({ port, queries }: Mirror): void =>
+  port.gauge('redis_due', queries.count.get()?.n ?? 0);
+
 /** Writes until nothing is due. Once closed, it leaves a backlog to the next run. Rejects if Redis becomes unreachable. */
 const catchUp = async (mirror: Mirror, isClosed: () => boolean): Promise<number> => {
   const { store, queries, link, port } = mirror;
@@ -187,7 +190,7 @@ const catchUp = async (mirror: Mirror, isClosed: () => boolean): Promise<number>
     });
     written += due.length;
     port.emit('redis_written', due.length);
-    port.gauge('redis_due', queries.count.get()?.n ?? 0);
+    showDue(mirror);
   }
 };
 
@@ -232,10 +235,12 @@ const flusherOf = (mirror: Mirror, url: string) => {
     if (reason !== said) port.log('warn', text, { reason });
     said = reason;
     port.emit('redis_failures', 1);
+    showDue(mirror);
     retry = setTimeout(anew, RETRY_MS);
   };
   const flush = (): void => {
-    if (isClosed || retry !== undefined || !link.isUp()) return;
+    if (isClosed) return;
+    if (retry !== undefined || !link.isUp()) return showDue(mirror);
     isAgain = working !== undefined;
     working ??= work()
       .catch(failed)

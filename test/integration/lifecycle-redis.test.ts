@@ -109,6 +109,7 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     put(anomaly('a', 'DETECTED', 'PUBLISHED', 'ADMITTED'));
     for (let i = 0; i < 1200; i++) put(anomaly(`n${i}`, 'DETECTED', 'PUBLISHED'));
     expect(total()).toBe(1201);
+    expect(gauges.redis_due).toBe(1201);
     expect(said.join('\n')).toMatch(
       /Redis is unreachable: the state of detections is kept in the local store only/,
     );
