@@ -67,36 +67,43 @@ type Mirror = {
 };
 
 /** Redis keeps only what is newer than this time. The local store keeps everything. */
-const horizonOf = ({ port, retainMs }: Mirror): number => port.now() - retainMs;
+const horizonOf = ({ port, retainMs }: Mirror): number => Math.max(0, port.now() - retainMs);
 
 const retained = (mirror: Mirror, { transitions }: Anomaly): Anomaly['transitions'] =>
   transitions.filter(({ atMs }) => atMs > horizonOf(mirror));
 
-/** The stored value is our mark, followed by the count of batches once one has been written. */
-const markIn = ({ queries }: Mirror): { readonly mark: string; readonly batches: number } => {
-  const [mark = '', batches = 0] = queries.mark.get()?.value.split(' ') ?? [];
-  return { mark, batches: Number(batches) };
+type Mark = { readonly mark: string; readonly batches: number; readonly retainMs: number };
+
+/** The stored value is our mark, the count of batches, and the retention that they were written with. Earlier releases stored fewer parts. */
+const markIn = (mirror: Mirror): Mark => {
+  const [mark = '', batches = 0, retainMs = mirror.retainMs] =
+    mirror.queries.mark.get()?.value.split(' ') ?? [];
+  return { mark, batches: Number(batches), retainMs: Number(retainMs) };
 };
 
-/** Queues all anomalies that Redis should hold. */
+const keepMark = ({ queries, retainMs }: Mirror, mark: string, batches: number): void =>
+  void queries.setMark.run(`${mark} ${batches} ${retainMs}`);
+
+/** Queues all anomalies that Redis should hold, and those that it holds from a longer retention, which writing them removes. */
 const refill = async (mirror: Mirror): Promise<void> => {
-  const { store, queries, link } = mirror;
+  const { store, queries, link, port } = mirror;
   const mark = randomUUID();
   // This comes first, or the whole history would be queued at each attempt while Redis refuses writes.
   await link.run((redis) => redis.set(KEYS.mark, mark));
   store.transaction(() => {
-    queries.dueSince.run(horizonOf(mirror));
-    queries.setMark.run(mark);
+    queries.dueSince.run(Math.min(horizonOf(mirror), port.now() - markIn(mirror).retainMs));
+    keepMark(mirror, mark, 0);
   });
 };
 
-/** A Redis that lacks our mark or some of our batches is filled again. */
+/** A Redis that lacks our mark or some of our batches is filled again, as is one that was filled for another retention. */
 const checkMark = async (mirror: Mirror): Promise<void> => {
   const ours = markIn(mirror);
   const [mark, batches] = await mirror.link.run((redis) =>
     Promise.all([redis.get(KEYS.mark), redis.get(KEYS.batches)]),
   );
-  if (mark !== ours.mark || Number(batches) < ours.batches) await refill(mirror);
+  const isWhole = mark === ours.mark && Number(batches) >= ours.batches;
+  if (!isWhole || ours.retainMs !== mirror.retainMs) await refill(mirror);
 };
 
 /** The mark is not compared, or the nodes that share a Redis would fill it in turns. */
@@ -186,7 +193,7 @@ const catchUp = async (mirror: Mirror, isClosed: () => boolean): Promise<number>
     }
     store.transaction(() => {
       for (const { id, version } of due) queries.done.run(id, version);
-      queries.setMark.run(`${ours.mark} ${batches}`);
+      keepMark(mirror, ours.mark, batches);
     });
     written += due.length;
     port.emit('redis_written', due.length);

@@ -15,6 +15,7 @@ import { freePort } from '#test/kit/machine/ports.ts';
 import { hasRedis, NEEDS_REDIS, type RedisServer, redisServer } from '#test/kit/servers/redis.ts';
 
 const BEGAN_MS = Date.now() - 600_000;
+const DAY_MS = 86_400_000;
 const HOUR = new Date(BEGAN_MS).toISOString().slice(0, 13);
 let server: RedisServer;
 let passwordFile = '';
@@ -277,5 +278,29 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     await makeRoom();
     await server.send('CLIENT', 'KILL', 'TYPE', 'normal');
     await expect.poll(() => count('PUBLISHED')).toBe(1);
+  });
+
+  test('a new retention holds for what Redis already has, whether longer or shorter', async () => {
+    const dataDir = freshFolder();
+    const atMs = BEGAN_MS - 90_000_000;
+    const old: Anomaly = {
+      ...anomaly('old', 'PUBLISHED'),
+      transitions: [{ state: 'PUBLISHED', atMs, cause: 'test' }],
+    };
+    const runFor = async (retainMs: number, ...changed: Anomaly[]): Promise<string[]> => {
+      const { put, said, close } = await feedbackOf({ ...settings(), retainMs }, dataDir);
+      put(...changed);
+      await expect.poll(() => said.join('\n')).toContain('is written to Redis');
+      await close();
+      return said;
+    };
+    await runFor(DAY_MS, old, anomaly('new', 'PUBLISHED'));
+    await runFor(7 * DAY_MS);
+    expect(await count('PUBLISHED')).toBe(2);
+    expect(Number(await server.send('PTTL', 'anomaly:new'))).toBeGreaterThan(6 * DAY_MS);
+    await runFor(DAY_MS);
+    expect(await server.send('EXISTS', 'anomaly:old')).toBe(0);
+    expect(await runFor(DAY_MS)).toEqual([expect.stringContaining('"written":0')]);
+    expect(await runFor(Number.MAX_SAFE_INTEGER)).toEqual([expect.stringContaining('"written":2')]);
   });
 });
