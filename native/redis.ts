@@ -36,6 +36,8 @@ export type RedisListener = {
 const RETRY_FIRST_MS = 100;
 const RETRY_LAST_MS = 5_000;
 const CONNECT_MS = 5_000;
+/** Hosted servers and proxies close a connection that has been idle for a minute or a few, which would be reported as an outage. */
+const PING_MS = 30_000;
 
 const CUT = [/closed|ECONNRESET|EPIPE|offline/i, 'the connection was cut: it went away'] as const;
 
@@ -229,6 +231,8 @@ export const openRedis = async (
     greeting = setTimeout(() => replace(lateFault(CONNECT_MS)), CONNECT_MS);
   });
   connect();
+  // The client's own pings would report a user who may not ping as an outage, although a refusal keeps the connection busy too.
+  const pinging = setInterval(() => client.ping().catch(() => undefined), PING_MS).unref();
   return {
     isUp: () => client.isReady,
     run: async (work) => {
@@ -239,6 +243,7 @@ export const openRedis = async (
     },
     close: () => {
       isClosed = true;
+      clearInterval(pinging);
       clearTimeout(pausing);
       clearTimeout(greeting);
       if (client.isOpen) client.destroy();

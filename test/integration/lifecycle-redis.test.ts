@@ -303,4 +303,15 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     expect(await runFor(DAY_MS)).toEqual([expect.stringContaining('"written":0')]);
     expect(await runFor(Number.MAX_SAFE_INTEGER)).toEqual([expect.stringContaining('"written":2')]);
   });
+
+  test('a connection with nothing to write is not left idle, for which a server would close it', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    closing.push(() => void vi.useRealTimers());
+    const { said } = await feedbackOf(settings());
+    await expect.poll(() => said.join('\n')).toContain('is written to Redis');
+    await server.send('CONFIG', 'RESETSTAT');
+    vi.advanceTimersByTime(59_000);
+    const stats = async () => String(await server.send('INFO', 'commandstats'));
+    await expect.poll(stats).toContain('cmdstat_ping');
+  });
 });
