@@ -196,3 +196,22 @@ test(
     await expect.poll(look, { timeout: PATIENCE_MS / 2 }).toBe('9 packets');
   },
 );
+
+test(
+  'a held policy is offered for approval behind a page of newer ones (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    await withAgent(page, (agent) => ({ ...agent, byStatus: { applied: 1, held: 1 } }));
+    const [newer, older] = [policyAt(0, Date.now()), policyAt(1, Date.now())];
+    const held = { ...older, enforcement: { ...older.enforcement, status: 'held' } };
+    const next = '/policies?active=true&before=1';
+    await answer(page, '/anomalies?*', { anomalies: [], total: 0, next: null });
+    await answer(page, '/policies?*', { policies: [newer], activeInState: 2, next });
+    await answer(page, '/policies?*before=1', { policies: [held], activeInState: 2, next: null });
+    await page.goto(host().url);
+    const waits = page.getByRole('region', { name: 'Waits for you' });
+    await waits.getByText('1 policy waits').waitFor();
+    await waits.getByRole('link', { name: held.targets[0]! }).waitFor();
+  },
+);

@@ -7,6 +7,7 @@ import { useLive } from './live.ts';
 import { AGAIN_MS, isPassing, usePolicies } from './queries.ts';
 
 const FIRST = '/policies?limit=200';
+export const ACTIVE = '/policies?active=true&limit=200';
 /** An outdated list waits this long for each of its pages before it is loaded again, so a long one costs the node no more. */
 const PAGE_MS = 2000;
 
@@ -78,6 +79,18 @@ export const useMerged = (
       ),
     [loaded, endedMs],
   );
+};
+
+/** The newest `wanted` policies that the agent holds back. Older pages are loaded only while some are missing. */
+export const useHeld = (wanted: number, nowMs: number): readonly Policy[] => {
+  const first = usePolicies().data;
+  const hasOlder = wanted > 0 && first !== undefined && first.next !== null;
+  const older = usePolicyPages(ACTIVE, hasOlder);
+  const held = useMerged(first, hasOlder ? older.data?.pages : undefined, nowMs).filter(
+    ({ active, enforcement }) => active && enforcement?.status === 'held',
+  );
+  useFurtherPages(older, hasOlder && held.length < wanted);
+  return held.slice(0, wanted);
 };
 
 export const useAllPolicies = (nowMs: number) => {

@@ -1,11 +1,9 @@
 /** Attacks with the policies against them. Older policies are loaded only while an attack is not answered by the newer ones. */
 import { useMemo } from 'react';
 import { type Attack, attacksOf, type Reported } from '../words/attacks.ts';
-import { useFurtherPages, useMerged, usePolicyPages } from './all-policies.ts';
+import { ACTIVE, useFurtherPages, useMerged, usePolicyPages } from './all-policies.ts';
 import { useLive } from './live.ts';
 import { usePolicies } from './queries.ts';
-
-const ACTIVE = '/policies?active=true&limit=200';
 
 export const useAttacks = (
   reported: readonly Reported[] | undefined,

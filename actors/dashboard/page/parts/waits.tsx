@@ -1,8 +1,9 @@
 /** The items that wait for an operator, with buttons where one click is enough. */
 import { Link } from 'wouter';
+import { useHeld } from '../node/all-policies.ts';
 import type { Overview, Policy } from '../node/answers.ts';
-import { usePolicies } from '../node/queries.ts';
 import { reasonOf, waitingOf } from '../words/waiting.ts';
+import { useNow } from './moment.tsx';
 import { PolicyName } from './policy-name.tsx';
 import { HeldOrders } from './policy-orders.tsx';
 
@@ -23,8 +24,8 @@ const Held = ({ policy }: { policy: Policy }) => (
 
 export const Waits = ({ overview }: { overview: Overview }) => {
   const all = waitingOf(overview);
-  const { data } = usePolicies();
-  const held = data?.policies.filter((one) => one.active && one.enforcement?.status === 'held');
+  const wanted = Math.min(overview.enforcement?.byStatus.held ?? 0, HELD_SHOWN);
+  const held = useHeld(wanted, useNow(5000));
   return (
     <section className="card needs" aria-labelledby="waits">
       <h2 id="waits">Waits for you</h2>
@@ -35,8 +36,7 @@ export const Waits = ({ overview }: { overview: Overview }) => {
             <div>
               <b>{title}</b> {text}
             </div>
-            {key === 'held' &&
-              held?.slice(0, HELD_SHOWN).map((one) => <Held key={one.id} policy={one} />)}
+            {key === 'held' && held.map((one) => <Held key={one.id} policy={one} />)}
             <div>
               <Link href={to}>{link}</Link>
             </div>
