@@ -87,7 +87,7 @@ const list = (values: Iterable<unknown>, size: number, walk: Walk): unknown[] =>
   return shown;
 };
 
-function* named(map: ReadonlyMap<unknown, unknown>): Generator<readonly [string, unknown]> {
+function* named(map: Iterable<readonly [unknown, unknown]>): Generator<readonly [string, unknown]> {
   for (const [key, value] of map) yield [keyOf(key), value];
 }
 
@@ -111,7 +111,7 @@ const entriesOf = (value: object, name: string): ReturnType<typeof entriesShown>
 const inside = (value: object, name: string, walk: Walk): unknown => {
   if (Array.isArray(value)) return list(value, value.length, walk);
   if (value instanceof Set) return list(value, value.size, walk);
-  if (value instanceof Map) {
+  if (value instanceof Map || value instanceof URLSearchParams) {
     return record(named(value), value.size, walk);
   }
   const entries = entriesOf(value, name);
@@ -125,6 +125,7 @@ const show = (value: unknown, name: string, walk: Walk): unknown => {
   if (value instanceof Error) return cut(`${value.name}: ${redact(value)}`, walk.bounds.textMax);
   if (value instanceof Uint8Array) return bytesText(value);
   if (ArrayBuffer.isView(value)) return numbersText(value);
+  if (value instanceof URL) return scalar(value.href, name, walk.bounds);
   if (value instanceof Date) return value.toJSON() ?? 'Invalid Date';
   if (walk.above.includes(value)) return '[circular]';
   if (walk.above.length >= walk.bounds.depthMax) return Array.isArray(value) ? '[…]' : '{…}';
@@ -134,5 +135,6 @@ const show = (value: unknown, name: string, walk: Walk): unknown => {
   return shown;
 };
 
-export const bounded = (value: unknown, bounds: Bounds): unknown =>
-  show(value, '', { bounds, above: [], left: bounds.valuesMax });
+/** `name` is that of the field which holds the value. */
+export const bounded = (value: unknown, bounds: Bounds, name = ''): unknown =>
+  show(value, name, { bounds, above: [], left: bounds.valuesMax });

@@ -5,6 +5,7 @@
 import { unixMs } from '#native/clock.ts';
 import { isDiskRefusal } from '#native/disk-refusal.ts';
 import type { LogFields, SystemEvent } from '../actor.ts';
+import { bounded } from '../control/bounded.ts';
 import { type Crash, TELLS_UNHANDLED } from '../events.ts';
 import { type Dump, dumpOf } from '../flight/report.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
@@ -72,12 +73,17 @@ const everySecond = (): ((atMs: number) => number) => {
   };
 };
 
-/** A value that cannot be passed to another thread, such as a URL or an object with a method, is replaced by its text. */
-const portable = (value: unknown): unknown => {
+const FIELD_SHOWN = { depthMax: 6, entriesMax: 50, textMax: 2000, valuesMax: 500 } as const;
+
+/**
+ * A field that cannot be passed to another thread, such as a URL or an object with a method, is replaced by plain data. Its text would
+ * not do, because secrets are recognised by the names of their fields.
+ */
+const portable = ([name, value]: [string, unknown]): [string, unknown] => {
   try {
-    return structuredClone(value);
+    return [name, structuredClone(value)];
   } catch {
-    return thrownText(value);
+    return [name, bounded(value, FIELD_SHOWN, name)];
   }
 };
 
@@ -95,8 +101,7 @@ const postLine = (
   try {
     post(line);
   } catch {
-    const fields = Object.entries(line.fields).map(([name, value]) => [name, portable(value)]);
-    post({ ...line, fields: Object.fromEntries(fields) });
+    post({ ...line, fields: Object.fromEntries(Object.entries(line.fields).map(portable)) });
   }
 };
 

@@ -29,6 +29,12 @@ const masked = (text: string): string =>
 
 const AFTER_HOST = /^(\w+:\/\/[^/?#]*)[/?#].+/s;
 
+/** A `URL` stays one, because a replay gives it back to the actor. */
+const serverOf = (url: unknown): unknown => {
+  if (url instanceof URL) return URL.parse(String(serverOf(url.href))) ?? MASK;
+  return typeof url === 'string' ? masked(url).replace(AFTER_HOST, `$1/${MASK}`) : url;
+};
+
 /**
  * The entries of an object with this name. Many receivers of webhooks take a token in the path or the query of their URL, so only the
  * server is left of it.
@@ -39,11 +45,7 @@ export const entriesShown = (
 ): readonly (readonly [string, unknown])[] => {
   const entries = Object.entries(value);
   if (name !== 'webhook') return entries;
-  return entries.map(([key, one]) =>
-    key === 'url' && typeof one === 'string'
-      ? [key, masked(one).replace(AFTER_HOST, `$1/${MASK}`)]
-      : [key, one],
-  );
+  return entries.map(([key, one]) => [key, key === 'url' ? serverOf(one) : one]);
 };
 
 const DEPTH_MAX = 8;

@@ -55,13 +55,13 @@ test('a start that throws something other than an Error fails with that as its r
   expect(await reasonOf('timer', '', later)).toMatch(/the thread ended: .*no database/);
 });
 
-test('log fields that cannot leave their thread arrive as text, and do not crash the actor', async () => {
+test('log fields that cannot leave their thread arrive as plain data, and do not crash the actor', async () => {
   const fields = "{ url: new URL('http://shop.test/'), client: { id: 7, close() {} }, ids: [1] }";
   const core = `core: { init: () => null, start: (_, fx) => fx.log('info', 'up', ${fields}) }`;
   const seen: RuntimeEvent[] = [];
   await start({ children: [{ name: 'a', module: moduleOf('logging', core) }] }, seen);
   expect(await until(() => seen.find(({ kind }) => kind === 'log'))).toMatchObject({
-    fields: { url: 'http://shop.test/', client: expect.stringContaining('id: 7'), ids: [1] },
+    fields: { url: 'http://shop.test/', client: { id: 7, close: '[function close]' }, ids: [1] },
   });
 });
 

@@ -5,6 +5,7 @@ import type { Worker } from 'node:worker_threads';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { logLine } from '#runtime/cli/event-log.ts';
 import { address, type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
+import { redact } from '#runtime/topology/secrets.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
@@ -59,6 +60,23 @@ test('a log line may have any text, and anything in the place of its fields', as
     ['{ toString: 1 }', {}],
     ['http://shop.test/', {}],
   ]);
+});
+
+test('log fields that cannot be cloned keep their content and hide their secrets', async () => {
+  await run(
+    'secrets',
+    `fx.log('info', 'sent', {
+      webhook: { url: 'https://hooks.test/hunter2', send() {} },
+      to: { webhook: { url: new URL('https://hooks.test/hunter2') } },
+      form: new URLSearchParams({ password: 'hunter2', user: 'me' }),
+      login: () => connect('hunter2'),
+      account: { password: 'hunter2', toString() { return this.password; } },
+      servers: [{ url: new URL('pg://me:hunter2@db/x') }],
+    });`,
+  );
+  const { fields } = await until(() => linesOf('secrets')[0]);
+  expect(JSON.stringify(redact(fields))).not.toContain('hunter2');
+  expect(fields).toMatchObject({ form: { user: 'me' }, servers: [{ url: 'pg://me:***@db/x' }] });
 });
 
 const crashOf = (name: string) =>
