@@ -67,7 +67,7 @@ const optionWarnings = (options: SystemOptions): RuntimeEvent[] =>
 const HEAP_MIN_MB = 8;
 
 const checkHeap = (memoryMb: number | undefined): void => {
-  if (memoryMb === undefined || !(memoryMb < HEAP_MIN_MB)) return;
+  if (!((memoryMb ?? HEAP_MIN_MB) < HEAP_MIN_MB)) return;
   const remedy = "leave it out for V8's own limit";
   throw new TypeError(`memoryMb: a thread needs at least ${HEAP_MIN_MB} MiB; ${remedy}`);
 };

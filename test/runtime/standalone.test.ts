@@ -41,6 +41,10 @@ test('a thread has a limit outside its heap unless the system says otherwise', (
   });
 });
 
+test('null, as a file of settings may have it, is no heap limit that is too small', () => {
+  expect(() => specOf({ children: [], memoryMb: null as never })).not.toThrow();
+});
+
 test.each([
   [{ children: [{ name: 'A', module: '' }] }, /^A: .*name/s],
   [{ children: [{ name: 'g', children: [{ name: 'a', module: '', shutdownMs: -1 }] }] }, /^g\.a: /],
