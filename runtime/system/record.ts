@@ -4,7 +4,7 @@ import type { DeadLetter, Notice } from '../events.ts';
 
 const NOTICES_MAX = 100;
 const LETTERS_MAX = 200;
-/** Characters of a fact or a notice. All notices together must fit into one answer of the control socket, which has 16 MiB. */
+/** Characters of a notice. All notices together must fit into one answer of the control socket, which has 16 MiB. */
 const TEXT_MAX = 65_536;
 
 export type Facts = { readonly [path: string]: { readonly [name: string]: string } };
@@ -28,7 +28,7 @@ export const openRecord = (): SystemRecord => {
   const newest: DeadLetter[] = [];
   return {
     fact: (path, name, value) => {
-      facts[path] = { ...facts[path], [name]: cut(value, TEXT_MAX) };
+      facts[path] = { ...facts[path], [name]: value };
     },
     forget: (path) => void delete facts[path],
     notice: (notice) => {

@@ -125,11 +125,22 @@ const logTo = (post: (event: ThreadEvent) => void): Host['log'] => {
   };
 };
 
+/** Programs in plain JavaScript signal numbers and objects and read them back, so a value becomes text only if it has to. */
+const factOf = (value: string): string => {
+  try {
+    const copy = structuredClone(value);
+    JSON.stringify([copy, String(copy)]);
+    return copy;
+  } catch {
+    return thrownText(value);
+  }
+};
+
 /** The main thread keeps these fields and writes them as text and as JSON, where no supervisor would catch an error. */
 const signalOf = (event: SystemEvent): SystemEvent => {
   switch (event?.kind) {
     case 'fact':
-      return { ...event, name: thrownText(event.name), value: thrownText(event.value) };
+      return { ...event, name: thrownText(event.name), value: factOf(event.value) };
     case 'notice':
       return { ...event, topic: thrownText(event.topic), text: thrownText(event.text) };
     case 'failed':

@@ -105,6 +105,17 @@ test('facts and notices are kept as short texts, and every signal makes a log li
   expect(texts.slice(-2)).toEqual([odd, "unknown signal: { kind: 'mine' }"]);
 });
 
+test('a fact reaches the program unchanged if it can be written as JSON', async () => {
+  const given = { port: 8080, totals: { paid: [1] }, list: 'x'.repeat(70_000) };
+  const each = `Object.entries(${JSON.stringify(given)})`;
+  await run(
+    'facts',
+    `for (const [name, value] of ${each}) fx.signal({ kind: 'fact', name, value });`,
+  );
+  await until(() => system.facts().facts?.list);
+  expect(system.facts().facts).toEqual(given);
+});
+
 test('a signal that is missing crashes only its actor', async () => {
   await run('no-signal', 'fx.signal();');
   expect((await crashOf('no-signal')).error).toMatch(/^fx.signal needs an event/);
