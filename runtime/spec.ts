@@ -159,8 +159,11 @@ export type OtlpSettings = {
    * topology.
    */
   readonly headersFile?: string | undefined;
-  readonly intervalMs: number;
+  /** Time between two exports (default 10,000). */
+  readonly intervalMs?: number | undefined;
 };
+
+export const OTLP_INTERVAL_MS = 10_000;
 
 /** The nodes over which a tree is spread. They know each other by their keys; nobody else is let in. */
 export type Nodes = {

@@ -8,7 +8,7 @@
 import { readFileSync } from 'node:fs';
 import { textOf } from '#proto/text.ts';
 import type { MetricsSnapshot } from '../metrics/numbers.ts';
-import type { OtlpSettings } from '../spec.ts';
+import { OTLP_INTERVAL_MS, type OtlpSettings } from '../spec.ts';
 import type { Span } from '../trace/sightings.ts';
 import { metricsBody, type Resource, tracesBody } from './encode.ts';
 
@@ -161,7 +161,7 @@ class OtlpExporter implements Exporter {
       this.turn = this.export(this.over.signal).then(() => {
         if (!this.over.signal.aborted) this.later();
       });
-    }, this.settings.intervalMs).unref();
+    }, this.settings.intervalMs ?? OTLP_INTERVAL_MS).unref();
   }
 
   private gather(): void {

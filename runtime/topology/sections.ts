@@ -1,6 +1,6 @@
 /** The sections of a topology file other than its supervision tree (schema.ts). */
 import { z } from 'zod';
-import { SHUTDOWN_PHASES } from '#runtime/spec.ts';
+import { OTLP_INTERVAL_MS, SHUTDOWN_PHASES } from '#runtime/spec.ts';
 import { nodesSection, word } from './nodes-section.ts';
 
 // Settings are parsed only once, so compiling a parser for each schema, as zod does by default, costs more than it saves.
@@ -105,7 +105,7 @@ export const nodeSection = z.strictObject({
         .int()
         .min(100)
         .max(3_600_000)
-        .default(10_000)
+        .default(OTLP_INTERVAL_MS)
         .describe('Interval between two exports'),
     })
     .optional()

@@ -61,6 +61,14 @@ const open = async (spans: Span[], given: Partial<OtlpSettings> = {}) => {
   );
   return { exporter, said };
 };
+
+test('without an interval, exports are ten seconds apart', async () => {
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  onTestFinished(() => timers.mockRestore());
+  await open([], { intervalMs: undefined });
+  expect(timers.mock.lastCall?.[1]).toBe(10_000);
+});
+
 /** A span on the wire. */
 type Sent = { readonly name: string; readonly traceId: string; readonly spanId: string };
 const sent = (): Sent[] =>
