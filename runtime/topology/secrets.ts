@@ -67,6 +67,7 @@ const shown = (value: unknown, name: string, walk: Walk): unknown => {
   if (value instanceof Error) return masked(messageOf(value));
   if (value instanceof Uint8Array)
     return Buffer.from(value.subarray(0, BYTES_SHOWN)).toString('hex');
+  if (value instanceof Date) return value.toJSON() ?? 'Invalid Date';
   if (value === null || typeof value !== 'object') return value;
   if (walk.above.includes(value)) return '[circular]';
   if (walk.left <= 0) return '...';
@@ -77,6 +78,15 @@ const shown = (value: unknown, name: string, walk: Walk): unknown => {
 };
 
 const inside = (value: object, name: string, walk: Walk): unknown => {
+  if (value instanceof Set) return inside([...value], name, walk);
+  if (value instanceof Map) {
+    walk.left -= 2 * value.size;
+    // As pairs, because a key may be any value, including a URL with a password.
+    return Array.from(value, ([key, one]) => [
+      shown(key, '', walk),
+      shown(one, typeof key === 'string' ? key : '', walk),
+    ]);
+  }
   if (Array.isArray(value)) {
     walk.left -= value.length;
     return value.map((one) => shown(one, '', walk));

@@ -128,3 +128,20 @@ test('text that looks like many URLs takes about as long to mask as as many real
   };
   expect(costOf('://a:') / costOf('://a:b@c ')).toBeLessThan(20);
 });
+
+test('a date, a map and a set are shown with their content, and without their secrets', () => {
+  const byName = new Map<unknown, unknown>([
+    ['password', 'hunter2'],
+    ['pg://me:hunter2@db', 1],
+  ]);
+  byName.set(7, byName);
+  expect(redact({ at: new Date(0), byName, ports: new Set([80]) })).toEqual({
+    at: '1970-01-01T00:00:00.000Z',
+    byName: [
+      ['password', '***'],
+      ['pg://me:***@db', 1],
+      [7, '[circular]'],
+    ],
+    ports: [80],
+  });
+});
