@@ -181,6 +181,18 @@ const eventsReadOf = (worker: Worker, control: Remote<ThreadControl>): Thread['e
   };
 };
 
+/** The error of a failed clone does not say where the value is. */
+const checkConfigs = ({ residents, places }: ThreadSetup): void => {
+  for (const { index, config } of residents) {
+    try {
+      structuredClone(config);
+    } catch (cause) {
+      const text = `it cannot be passed to the actor's thread: ${asError(cause).message}`;
+      throw new TypeError(`${places[index]!.path}.config: ${text}`, { cause });
+    }
+  }
+};
+
 /** An actor's config may be impossible to clone. Nobody gets a handle on the thread then, so nobody else could end it. */
 const sendSetup = (worker: Worker, setup: ThreadSetup): void => {
   try {
@@ -188,6 +200,7 @@ const sendSetup = (worker: Worker, setup: ThreadSetup): void => {
   } catch (error) {
     worker.on('error', () => {}); // The start has already failed.
     void worker.terminate();
+    checkConfigs(setup);
     throw error;
   }
 };

@@ -155,7 +155,9 @@ test('a config that cannot be cloned leaves no thread that would keep the proces
   const booted = new Promise<Worker>((done) => process.once('worker', done));
   const child = { name: 'uncloneable', module: moduleOf('idle', ''), config: { close() {} } };
   const options = { dataDir: folder.path, spares: 0, children: [{ ...child, actor: 'a' }] };
-  await expect(startSystem(options, () => {})).rejects.toThrow('could not be cloned');
+  await expect(startSystem(options, () => {})).rejects.toThrow(
+    /^uncloneable\.config: .*could not be cloned/,
+  );
   const worker = await booted;
   await until(() => worker.threadId === -1);
 });
