@@ -58,7 +58,9 @@ const actorOf = async (dump: Dump, actors: string | undefined): Promise<Result<A
 
 const why = (report: CrashReport): string | undefined => {
   const { dump } = report;
-  if (dump === null) return 'the thread ended without an exception: there is nothing to run again';
+  if (dump === null) {
+    return 'there is nothing to run again: the thread ended without an exception, or the message or the config was too large for a report';
+  }
   if (dump.phase === 'io') return 'io failed, not the core: there is nothing to run again';
   if (dump.stateIs === 'none' && dump.phase !== 'start')
     return `the report has no state: ${dump.why}`;

@@ -65,7 +65,7 @@ export type CrashReport = {
   /** Seed of the restart delays. Cores themselves are not random. */
   readonly seed: number;
   readonly log: readonly LogEntry[];
-  /** Null when the thread ended without an exception while it handled no message. */
+  /** Null when the thread ended without an exception while it handled no message, or when even a dump without state is too large. */
   readonly dump: Dump | null;
   readonly error: string;
   readonly stack: string;
@@ -132,12 +132,10 @@ export const reportText = (report: CrashReport): string => {
   const { dump } = report;
   if (dump === null || lengthOf(report) <= REPORT_BYTES_MAX) return JSON.stringify(report, null, 1);
   const why = `the report would be longer than ${REPORT_BYTES_MAX >> 20} MiB`;
-  const stateless: CrashReport = {
-    ...report,
-    dump: { ...dump, stateIs: 'none', why, state: null },
-  };
-  if (lengthOf(stateless) <= REPORT_BYTES_MAX) return JSON.stringify(stateless, null, 1);
-  return JSON.stringify({ ...stateless, dump: null }, null, 1);
+  const stateless: Dump = { ...dump, stateIs: 'none', why, state: null };
+  const fits = (one: Dump): boolean => lengthOf({ ...report, dump: one }) <= REPORT_BYTES_MAX;
+  const shorter = [stateless, { ...stateless, message: null }].find(fits) ?? null;
+  return JSON.stringify({ ...report, dump: shorter }, null, 1);
 };
 
 /** The error without secrets, because exceptions often quote the value that caused them. */

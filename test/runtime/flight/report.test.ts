@@ -173,6 +173,11 @@ test('the newest reports are kept, a storm leaves some out, and what is too long
   } as const;
   const short = parseReport(reportText({ ...empty(0), dump }));
   expect(short.dump).toMatchObject({ stateIs: 'none', state: null, message: { kind: 'x' } });
+  const huge = { ...dump, state: null, message: { kind: 'x', body: dump.state } };
+  expect(parseReport(reportText({ ...empty(0), dump: huge })).dump).toMatchObject({
+    ...{ stateIs: 'none', why: 'the report would be longer than 8 MiB' },
+    message: null,
+  });
 });
 
 test('what is no report is refused', () => {
