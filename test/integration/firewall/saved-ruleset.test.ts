@@ -26,7 +26,8 @@ test.skipIf(!isRoot || !hasPrograms('ip', 'nft'))(
     await backend.restore([entryOf({ target: { ips: ['192.0.2.7'] } })], Date.now());
     nft(`add element inet cybermesh clients4 { ${CLIENT} timeout 1h expires 30m }`);
     // New kinds of policies make the agent write its table anew, with the clients that it knows.
-    for (const more of [{}, { protocols: ['tcp'], ports: [80] }]) {
+    const range = { protocols: ['udp'], ports: [{ from: 5000, to: 5100 }] };
+    for (const more of [{}, { protocols: ['tcp'], ports: [80] }, range]) {
       await bring(
         backend,
         entryOf({ action: 'rate_limit', target: { ips: [VICTIM[4]], ...more } }),

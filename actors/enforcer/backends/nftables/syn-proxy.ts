@@ -19,15 +19,23 @@ import { addressField, matchOf, OURS } from './table.ts';
 export const PROXY_CHAIN = 'proxy';
 /** The late chain runs after foreign filter chains, including the table `security`, which has priority 150 in iptables-nft. */
 const LATE_PRIORITY = 200;
+const TCP = 6;
 const IS_SYN = 'tcp flags & (fin | syn | rst | ack) == syn';
 const IS_ACK = 'tcp flags & (syn | rst | ack) == ack';
 
 const statement = (family: Family, { windowScale }: ProxyOptions): string =>
   `synproxy mss ${SEGMENT_BYTES[family]} wscale ${windowScale} timestamp sack-perm`;
 
-/** Selects the inbound limits that name a protocol. Other limits are not proxied, because they may concern traffic other than TCP. */
-const isProxied = ({ direction, effect, shape }: SetSpec): boolean =>
-  direction === 'in' && effect.action === 'rate_limit' && !effect.dryRun && shape.startsWith('p');
+/**
+ * Selects the inbound limits that name a protocol. Other limits are not proxied, because they may concern traffic other than TCP. A set
+ * that is for another protocol is left out: nft would take its rules, but could not load them again from a saved ruleset.
+ */
+const isProxied = ({ direction, effect, shape, protocol = TCP }: SetSpec): boolean =>
+  direction === 'in' &&
+  effect.action === 'rate_limit' &&
+  !effect.dryRun &&
+  shape.startsWith('p') &&
+  protocol === TCP;
 
 /** A script that tests whether the kernel has the SYN proxy. nft only checks it and does not apply it. */
 export const proxyProbe = (options: ProxyOptions): string =>
