@@ -18,7 +18,7 @@ export type Observed = {
   readonly talkers: Contents;
   /** Packets from addresses in `clients` that policies stopped. */
   readonly hits: Counts;
-  /** Packets from senders that are not in `clients`, by limited address. */
+  /** Packets from senders that are not in `clients`, by limited address. For a translated destination the key may be `before . after`. */
   readonly strangers: Counts;
 };
 
@@ -59,7 +59,10 @@ type Policy = {
 
 type Counted = { readonly address: Address; readonly packets: number; readonly sinceMs: number };
 
-const sum = (counts: readonly Counted[]): number =>
+/** Packets that count for the limits on any of these addresses. */
+type Metered = { readonly addresses: readonly Address[]; readonly packets: number };
+
+const sum = (counts: readonly (Counted | Metered)[]): number =>
   counts.reduce((total, { packets }) => total + packets, 0);
 
 const stopsOf = ({ action, target, guardrails }: PolicyRule): Policy['stops'] => {
@@ -86,23 +89,24 @@ const uncountedIn = (strangers: Counts): ((network: Cidr) => boolean) => {
 const effectOf = (
   policy: Policy,
   hits: readonly Counted[],
-  strangers: readonly Counted[],
+  strangers: readonly Metered[],
   seconds: number,
   blocks: readonly Policy[],
 ): PolicyEffect => {
   const { effect, isLimit, stops, committedMs } = policy;
-  const within = (counts: readonly Counted[]): readonly Counted[] =>
-    counts.filter(({ address }) => covers(policy, address));
+  const isTarget = (address: Address): boolean => covers(policy, address);
+  const metered = (): number => sum(strangers.filter(({ addresses }) => addresses.some(isTarget)));
   // Blocks come first in the firewall, so no packet of a blocked address reaches a limit.
   const isReached = ({ address }: Counted): boolean =>
     !isLimit || !blocks.some((block) => covers(block, address));
-  const stopped = stops === 'nothing' ? [] : within(hits).filter(isReached);
+  const stopped =
+    stops === 'nothing' ? [] : hits.filter((one) => isTarget(one.address) && isReached(one));
   const known = stopped.filter((one) => one.sinceMs <= committedMs - KNOWN_BEFORE_MS);
   const collateral = known.filter(({ address }) => !isMeant(policy, address));
   return {
     knownPackets: effect.knownPackets + sum(known),
     collateralPackets: effect.collateralPackets + sum(collateral),
-    strangersPerS: isLimit && seconds > 0 ? sum(within(strangers)) / seconds : effect.strangersPerS,
+    strangersPerS: isLimit && seconds > 0 ? metered() / seconds : effect.strangersPerS,
   };
 };
 
@@ -116,6 +120,12 @@ const counted = (
     if (address === undefined) return [];
     return [{ address, packets, sinceMs: clientSince.get(key) ?? atMs }];
   });
+
+const meteredIn = (grown: Counts): readonly Metered[] =>
+  [...grown].map(([key, packets]) => ({
+    addresses: key.split(' . ').flatMap((text) => parseIp(text) ?? []),
+    packets,
+  }));
 
 export const policyEffects = () => {
   const policies = new Map<string, Policy>();
@@ -159,7 +169,7 @@ export const policyEffects = () => {
         [...observed.clients.keys()].map((key) => [key, clientSince.get(key) ?? atMs]),
       );
       const hits = counted(grown.hits, clientSince, atMs);
-      const strangers = counted(grown.strangers, clientSince, atMs);
+      const strangers = meteredIn(grown.strangers);
       const isUncounted = uncountedIn(observed.strangers);
       const blocks = [...policies.values()].filter(({ stops }) => stops === 'everything');
       const recentBlocks = [...new Set([...lastBlocks, ...blocks])];

@@ -194,14 +194,14 @@ const wire = ({ attacker, client, victim, gateway }: Omit<Scene, 'remove'>): voi
   }
 };
 
-/** How many of `sent` datagrams arrive; waits until they have, or nothing more can. */
+/** How many of `sent` datagrams arrive; waits until they have, or nothing more can. `arrivesAt` is their port after a translation. */
 export const arrivals = async (
   sender: Namespace,
   receiver: Namespace,
-  flow: { from: string; to: string; port: number },
+  { arrivesAt, ...flow }: { from: string; to: string; port: number; arrivesAt?: number },
   sent = 5,
 ): Promise<number> => {
-  const { from, port } = flow;
+  const [from, port] = [flow.from, arrivesAt ?? flow.port];
   await receiver.ask({ op: 'received', from, port });
   await sender.ask({ op: 'udp', ...flow, count: sent });
   let arrived = 0;

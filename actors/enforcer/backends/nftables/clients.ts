@@ -2,32 +2,61 @@
  * Sets that the firewall fills as packets pass. `clients` holds the addresses that completed a TCP handshake within the last hour. A
  * forged address cannot do that, so limits let these addresses through. `talkers` holds the senders of datagrams. `hits` counts the
  * packets from known clients that a policy stopped. `strangers` counts all other packets for each limited address; when there are few
- * of them, the attack is over. Pure.
+ * of them, the attack is over. `translated` does the same for packets that had two destinations, by the pair of them. Pure.
  */
 
 import type { Direction, Family } from '../firewall-rules.ts';
 import { ADDRESSES_MAX } from '../policy-effects.ts';
 import { CLIENT_MS, TALKER_MS } from '../regulars.ts';
 import type { Element } from '../set-elements.ts';
-import { addressField, addressType, FAMILIES, OURS, timeoutText } from './table.ts';
+import {
+  addressField,
+  addressType,
+  FAMILIES,
+  IS_TRANSLATED,
+  OURS,
+  originalField,
+  timeoutText,
+} from './table.ts';
 
 export const clientsOf = (family: Family): string => `clients${family}`;
 export const hitsOf = (family: Family): string => `hits${family}`;
 export const talkersOf = (family: Family): string => `talkers${family}`;
 export const strangersOf = (family: Family): string => `strangers${family}`;
+export const translatedOf = (family: Family): string => `translated${family}`;
 
 export const clientSets = (): readonly string[] =>
   FAMILIES.flatMap((family) =>
-    [clientsOf, talkersOf, hitsOf, strangersOf].map(
-      (nameOf) =>
-        `add set ${OURS} ${nameOf(family)} { type ${addressType(family)}; ` +
-        `size ${ADDRESSES_MAX}; flags dynamic,timeout; timeout ${(nameOf === talkersOf ? TALKER_MS : CLIENT_MS) / 1000}s; }`,
-    ),
+    [clientsOf, talkersOf, hitsOf, strangersOf, translatedOf].map((nameOf) => {
+      const address = addressType(family);
+      const type = nameOf === translatedOf ? `${address} . ${address}` : address;
+      return (
+        `add set ${OURS} ${nameOf(family)} { type ${type}; ` +
+        `size ${ADDRESSES_MAX}; flags dynamic,timeout; timeout ${(nameOf === talkersOf ? TALKER_MS : CLIENT_MS) / 1000}s; }`
+      );
+    }),
   );
 
 /** Counts a packet for the limited address, which is on this side of it. */
 export const countStranger = (family: Family, side: 'saddr' | 'daddr'): string =>
   `update @${strangersOf(family)} { ${addressField(family, side)} counter }`;
+
+export const countingChainOf = (family: Family): string => `count${family}`;
+
+/**
+ * Chains that count a packet for its destination. A translated packet meets only one of the limits on its two destinations, and the other
+ * must not seem idle. The two may also be the same address, which a rule cannot test, so the pair is counted and the agent splits it.
+ */
+export const countingChains = (): readonly string[] =>
+  FAMILIES.flatMap((family) => {
+    const chain = `${OURS} ${countingChainOf(family)}`;
+    const pair = `${originalField(family)} . ${addressField(family, 'daddr')}`;
+    return [
+      `add chain ${chain}`,
+      `add rule ${chain} ${IS_TRANSLATED} update @${translatedOf(family)} { ${pair} counter } return`,
+      `add rule ${chain} ${countStranger(family, 'daddr')}`,
+    ];
+  });
 
 /** A connection is assured when both sides have answered each other. */
 export const LEARNING: readonly string[] = FAMILIES.map((family) => {

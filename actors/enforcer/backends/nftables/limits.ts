@@ -6,8 +6,17 @@
  */
 import { rateOf } from '../firewall-rules.ts';
 import type { SetSpec } from '../set-elements.ts';
-import { clientsOf, countStranger, endingOf } from './clients.ts';
-import { addressField, addressType, kindOf, matchOf, OURS } from './table.ts';
+import { clientsOf, countingChainOf, countStranger, endingOf } from './clients.ts';
+import {
+  addressField,
+  addressType,
+  destinationMatchesOf,
+  kindOf,
+  matchOf,
+  OURS,
+  originalField,
+  translatedMatchOf,
+} from './table.ts';
 
 /** The maximum number of addresses that one limit tracks. Further addresses are not limited. */
 const METER_ELEMENTS_MAX = 8192;
@@ -18,9 +27,10 @@ export const REFLECTOR_PORTS: readonly number[] = [
   17, 19, 53, 69, 111, 123, 137, 161, 389, 520, 1900, 3283, 3702, 5353, 11_211,
 ];
 
-type Meter = { readonly name: string; readonly side: 'saddr' | 'daddr' };
+/** Each value of `field` has a token bucket of its own. */
+type Meter = { readonly name: string; readonly field: string };
 
-const meterRules = (set: SetSpec, { name, side }: Meter, chain: string, end: string) => {
+const meterRules = (set: SetSpec, { name, field }: Meter, chain: string, end: string) => {
   const { family, effect } = set;
   const { rate, unit } = rateOf(effect);
   const limit = `limit rate over ${rate}/${unit} burst ${effect.packets} packets`;
@@ -29,7 +39,7 @@ const meterRules = (set: SetSpec, { name, side }: Meter, chain: string, end: str
   return [
     `add set ${OURS} ${name} { type ${addressType(family)}; size ${METER_ELEMENTS_MAX}; ` +
       `flags dynamic,timeout; timeout ${memoryS}s; }`,
-    `add rule ${OURS} ${chain} update @${name} { ${addressField(family, side)} ${limit} } ${end}`,
+    `add rule ${OURS} ${chain} update @${name} { ${field} ${limit} } ${end}`,
   ];
 };
 
@@ -48,30 +58,39 @@ export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly 
   const end = effect.dryRun
     ? 'counter name dry_run return'
     : `goto ${endingOf(direction, 'limit')}`;
-  const own = direction === 'in' ? 'saddr' : 'daddr';
-  const rules = [
-    `add chain ${OURS} ${name}_own`,
-    `add rule ${OURS} ${name}_own ${countStranger(family, own)}`,
-    ...meterRules(set, { name: `m_${name}_own`, side: own }, `${name}_own`, end),
+  const [source, destination] = [addressField(family, 'saddr'), addressField(family, 'daddr')];
+  const forDestination = `jump ${countingChainOf(family)}`;
+  const ownRules = (chain: string, match: string, field: string): readonly string[] => [
+    `add chain ${OURS} ${chain}`,
+    `add rule ${OURS} ${chain} ${direction === 'in' ? countStranger(family, 'saddr') : forDestination}`,
+    ...meterRules(set, { name: `m_${name}_own`, field }, chain, end),
     // This rule goes to the top, because a packet that passes the limit on a victim leaves the chain.
-    `insert rule ${OURS} ${direction}_${stage} ${matchOf(set, own)} jump ${name}_own`,
+    `insert rule ${OURS} ${direction}_${stage} ${match} jump ${chain}`,
   ];
-  if (direction === 'out') return rules;
-  const toVictim = `add rule ${OURS} in_${stage} ${matchOf(set, 'daddr')}`;
-  const source = addressField(family, 'saddr');
+  if (direction === 'out') {
+    return [
+      ...ownRules(`${name}_own`, matchOf(set, 'daddr'), destination),
+      ...ownRules(`${name}_translated`, translatedMatchOf(set), originalField(family)),
+    ];
+  }
   const isStranger = `${source} != @${clientsOf(family)}`;
   const others = exempt === undefined ? '' : ` ${source} != @${exempt.name}`;
   // With `goto`, a packet that passes meets no other limit on a victim, but on a gateway it still meets the outbound limits.
   const enter = effect.dryRun ? 'jump' : 'goto';
   return [
-    ...rules,
+    ...ownRules(`${name}_own`, matchOf(set, 'saddr'), source),
     `add chain ${OURS} ${name}_victim`,
-    `add rule ${OURS} ${name}_victim ${countStranger(family, 'daddr')}`,
+    `add rule ${OURS} ${name}_victim ${forDestination}`,
     unaskedAnswers(`${name}_victim`, end),
-    ...meterRules(set, { name: `m_${name}_victim`, side: 'saddr' }, `${name}_victim`, end),
-    ...(exempt === undefined || effect.dryRun
-      ? []
-      : [`${toVictim} ${matchOf(exempt, 'saddr')} accept`]),
-    `${toVictim} ${isStranger}${others} ${enter} ${name}_victim`,
+    ...meterRules(set, { name: `m_${name}_victim`, field: source }, `${name}_victim`, end),
+    ...destinationMatchesOf(set).flatMap((match) => {
+      const toVictim = `add rule ${OURS} in_${stage} ${match}`;
+      return [
+        ...(exempt === undefined || effect.dryRun
+          ? []
+          : [`${toVictim} ${matchOf(exempt, 'saddr')} accept`]),
+        `${toVictim} ${isStranger}${others} ${enter} ${name}_victim`,
+      ];
+    }),
   ];
 };

@@ -8,7 +8,7 @@ import { NO_PACKETS, PACKET_COUNTS } from '../backend.ts';
 import type { Listing } from '../driver.ts';
 import { NOTHING_OBSERVED } from '../policy-effects.ts';
 import type { Contents } from '../set-elements.ts';
-import { clientsOf, hitsOf, strangersOf, talkersOf } from './clients.ts';
+import { clientsOf, hitsOf, strangersOf, talkersOf, translatedOf } from './clients.ts';
 import { counterOf } from './script.ts';
 import { FAMILIES, TABLE } from './table.ts';
 
@@ -104,7 +104,7 @@ const withNames = (nameOf: (family: 4 | 6) => string): ReadonlySet<string> =>
 const CLIENTS = withNames(clientsOf);
 const TALKERS = withNames(talkersOf);
 const HITS = withNames(hitsOf);
-const STRANGERS = withNames(strangersOf);
+const STRANGERS = withNames(strangersOf).union(withNames(translatedOf));
 
 const merged = <T>(...maps: readonly ReadonlyMap<string, T>[]): Map<string, T> =>
   new Map(maps.flatMap((one) => [...one]));

@@ -7,6 +7,7 @@ import { type Contents, exemptSetOf, type SetChange, type SetSpec } from '../set
 import {
   COUNTING_HITS,
   clientSets,
+  countingChains,
   endingOf,
   LEARNING,
   NOTING_TALKERS,
@@ -14,7 +15,7 @@ import {
 } from './clients.ts';
 import { limitRules } from './limits.ts';
 import { PROXY_CHAIN, proxyChains, proxyRules } from './syn-proxy.ts';
-import { addElements, matchOf, OURS, typeOf } from './table.ts';
+import { addElements, destinationMatchesOf, matchOf, OURS, typeOf } from './table.ts';
 
 /** Our chains run before foreign filter chains. A packet that we accept can still be dropped by those chains. */
 const PRIORITY = 'filter - 10';
@@ -31,11 +32,11 @@ const STAGES = [...BLOCKING, ...LIMITING] as const;
 const declare = (set: SetSpec): string =>
   `add set ${OURS} ${set.name} { type ${typeOf(set)}; flags ${set.ranged ? 'interval,' : ''}timeout; }`;
 
-const blockingRule = (set: SetSpec): string => {
+const blockingRules = (set: SetSpec): readonly string[] => {
   const stage = set.effect.dryRun ? 'dry' : set.effect.action;
   const end = stage === 'dry' ? 'counter name dry_run' : `goto ${endingOf(set.direction, stage)}`;
-  const side = set.direction === 'in' ? 'saddr' : 'daddr';
-  return `add rule ${OURS} ${set.direction}_${stage} ${matchOf(set, side)} ${end}`;
+  const matches = set.direction === 'in' ? [matchOf(set, 'saddr')] : destinationMatchesOf(set);
+  return matches.map((match) => `add rule ${OURS} ${set.direction}_${stage} ${match} ${end}`);
 };
 
 /** Rejecting needs a kernel module of its own, so these rules are written only for a policy that needs them. */
@@ -47,10 +48,10 @@ const REJECTING: readonly string[] = [
 const rulesOf = (set: SetSpec, all: readonly SetSpec[]): readonly string[] => {
   const { action, dryRun } = set.effect;
   if (action === 'allow') return [];
-  if (action === 'reject' && !dryRun) return [...REJECTING, blockingRule(set)];
+  if (action === 'reject' && !dryRun) return [...REJECTING, ...blockingRules(set)];
   return action === 'rate_limit'
     ? limitRules(set, exemptSetOf(all, set.family))
-    : [blockingRule(set)];
+    : blockingRules(set);
 };
 
 /** Conntrack takes a series of pings for a connection as soon as one is answered, so its requests must still meet the limits. */
@@ -117,6 +118,7 @@ const skeleton = ({ failsafe, packets, proxyOptions }: TableParts): string[] => 
       (name) => `add counter ${OURS} ${counterOf(name)} { packets ${packets[name]} bytes 0; }`,
     ),
     ...clientSets(),
+    ...countingChains(),
     ...(proxyOptions === undefined ? [] : proxyChains()),
     ...chains.map((name) => `add chain ${OURS} ${name}`),
     ...['drop', 'reject', 'limit'].flatMap((stage) => [
