@@ -95,7 +95,7 @@ const newestOnly = (inTurn: ReturnType<typeof queue>): ReturnType<typeof queue> 
 export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
   const disk = openDisk(join(port.dataDir, 'enforcer.sqlite'));
   const genesis = readGenesis(port.node.genesis);
-  const backend = await backendOf(config, port.now, exemptNetworks(genesis, config.neverBlock));
+  const backend = await backendOf(config, port.now, exemptNetworks(genesis, config), disk.clients);
   const brake = brakeReader(config, port);
   const survey = surveys(config, backend, port);
   const inTurn = queue();

@@ -4,6 +4,7 @@ import { unreachable } from '#proto/result.ts';
 import type { EnforcerConfig } from '../config.ts';
 import { parseFailsafe } from '../guardrails/failsafe-ports.ts';
 import type { Backend } from './backend.ts';
+import { type ClientMemory, NO_MEMORY } from './policy-effects.ts';
 
 /** A week. The timeouts of programs that run in turn are added up, and a timer of more than 24.8 days fires at once. */
 const TIMEOUT_MS_MAX = 7 * 86_400_000;
@@ -15,6 +16,7 @@ export const backendOf = async (
   >,
   now: () => number,
   exempt: readonly Cidr[] = [],
+  memory: ClientMemory = NO_MEMORY,
 ): Promise<Backend> => {
   const options = {
     failsafe: config.failsafePorts.flatMap((text) => parseFailsafe(text) ?? []),
@@ -27,9 +29,17 @@ export const backendOf = async (
     case 'noop':
       return (await import('./noop.ts')).noopBackend();
     case 'nftables':
-      return (await import('./nftables/backend.ts')).nftablesBackend({ ...options, exempt });
+      return (await import('./nftables/backend.ts')).nftablesBackend({
+        ...options,
+        exempt,
+        memory,
+      });
     case 'iptables':
-      return (await import('./iptables/backend.ts')).iptablesBackend({ ...options, exempt });
+      return (await import('./iptables/backend.ts')).iptablesBackend({
+        ...options,
+        exempt,
+        memory,
+      });
     case 'kubernetes':
       return (await import('./kubernetes/backend.ts')).kubernetesBackend({
         ...config.kubernetes,

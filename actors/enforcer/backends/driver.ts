@@ -4,7 +4,7 @@ import type { Result } from '#proto/result.ts';
 import type { FailsafePorts } from '../guardrails/failsafe-ports.ts';
 import type { Backend, BackendName, Fault, Inspection } from './backend.ts';
 import type { FirewallRule } from './firewall-rules.ts';
-import type { Observed } from './policy-effects.ts';
+import type { ClientMemory, Observed } from './policy-effects.ts';
 import type { Trials } from './refused-sets.ts';
 import type { Contents, Element, Layout, SetChange } from './set-elements.ts';
 
@@ -12,6 +12,7 @@ export type FirewallOptions = {
   readonly failsafe: readonly FailsafePorts[];
   /** Networks that bypass the rate limits on other addresses for as long as our rules are installed. */
   readonly exempt?: readonly Cidr[];
+  readonly memory?: ClientMemory;
   /** Name of the network namespace whose firewall is changed; '' for the one of this process. */
   readonly netns: string;
   readonly timeoutMs: number;

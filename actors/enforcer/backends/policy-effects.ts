@@ -37,13 +37,25 @@ const MS_PER_S = 1000;
 /** An address has this many bits, whatever its family. */
 const ADDRESS_BITS = 128;
 
+/** When each client was first seen, Unix ms. */
+export type ClientsSince = ReadonlyMap<string, number>;
+
+/** Carries the ages of clients over a restart of the agent. */
+export type ClientMemory = {
+  readonly recall: () => ClientsSince;
+  readonly keep: (clients: ClientsSince) => void;
+};
+
+export const NO_MEMORY: ClientMemory = { recall: () => new Map(), keep: () => {} };
+
 /** The fields of an entry that this module needs. */
 export type PolicyFacts = {
   readonly id: string;
   readonly rule: PolicyRule;
   readonly committedMs: number;
-  /** The count from before this agent was restarted. */
+  /** The counts from before this agent was restarted. */
   readonly knownPackets?: number;
+  readonly collateralPackets?: number;
   readonly isReleased?: boolean;
 };
 
@@ -110,11 +122,7 @@ const effectOf = (
   };
 };
 
-const counted = (
-  grown: Counts,
-  clientSince: ReadonlyMap<string, number>,
-  atMs: number,
-): readonly Counted[] =>
+const counted = (grown: Counts, clientSince: ClientsSince, atMs: number): readonly Counted[] =>
   [...grown].flatMap(([key, packets]) => {
     const address = parseIp(key);
     if (address === undefined) return [];
@@ -127,10 +135,9 @@ const meteredIn = (grown: Counts): readonly Metered[] =>
     packets,
   }));
 
-export const policyEffects = () => {
+export const policyEffects = (memory: ClientMemory = NO_MEMORY) => {
   const policies = new Map<string, Policy>();
-  /** When each client was first seen, Unix ms. */
-  let clientSince = new Map<string, number>();
+  let clientSince = memory.recall();
   const growth = counterGrowth();
   /** The policies that stopped everything at the last reading. One that has ended since may have caused the next hits. */
   let lastBlocks: readonly Policy[] = [];
@@ -138,7 +145,7 @@ export const policyEffects = () => {
   return {
     /** Registers a policy that comes into force or is written again. */
     put: (facts: PolicyFacts, atMs: number): void => {
-      const { id, rule, committedMs, knownPackets = 0 } = facts;
+      const { id, rule, committedMs, knownPackets = 0, collateralPackets = 0 } = facts;
       const known = policies.get(id);
       policies.set(id, {
         networks: targetNetworks(rule.target),
@@ -146,7 +153,7 @@ export const policyEffects = () => {
         stops: stopsOf(ruleInForce(facts)),
         committedMs,
         sinceMs: known?.sinceMs ?? atMs,
-        effect: known?.effect ?? { knownPackets, collateralPackets: 0, strangersPerS: undefined },
+        effect: known?.effect ?? { knownPackets, collateralPackets, strangersPerS: undefined },
       });
     },
     drop: (id: string): void => {
@@ -168,6 +175,7 @@ export const policyEffects = () => {
       clientSince = new Map(
         [...observed.clients.keys()].map((key) => [key, clientSince.get(key) ?? atMs]),
       );
+      memory.keep(clientSince);
       const hits = counted(grown.hits, clientSince, atMs);
       const strangers = meteredIn(grown.strangers);
       const isUncounted = uncountedIn(observed.strangers);

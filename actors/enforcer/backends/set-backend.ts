@@ -20,6 +20,7 @@ import type { Driver, Listing, Outcome } from './driver.ts';
 import { exemptionsOf, firewallRulesOf } from './firewall-rules.ts';
 import {
   ADDRESSES_MAX,
+  type ClientMemory,
   NOTHING_OBSERVED,
   type Observed,
   type PolicyEffects,
@@ -304,11 +305,12 @@ export const setBackend = (
   driver: Driver,
   now: () => number,
   exempt: readonly Cidr[] = [],
+  memory?: ClientMemory,
 ): Backend => {
   const wanted = withoutPolicies(driver, exempt);
   const site: Site = {
     ...{ driver, now, exempt, wanted, owed: new Map(), refused: refusedSets(driver) },
-    ...{ effects: policyEffects(), regulars: regulars(), observed: NOTHING_OBSERVED },
+    ...{ effects: policyEffects(memory), regulars: regulars(), observed: NOTHING_OBSERVED },
     ...{ sets: undefined, structure: '', packets: NO_PACKETS, writingMs: 0, isForgetful: false },
   };
   return {

@@ -29,6 +29,7 @@ import {
   allowances,
   codedReason,
   countActive,
+  countsOf,
   desired,
   desiredRules,
   type Entry,
@@ -289,9 +290,9 @@ const take = (
   const before = registry.entries.get(entry.id);
   registry.entries.set(entry.id, entry);
   if (before !== undefined) state.activeTotals = undefined;
-  // The count of stopped packets stays when a policy is removed or proven again.
+  // The counts of stopped packets stay when a policy is removed or proven again.
   const isSamePolicy = kind === 'remove' || before?.expiresMs === entry.expiresMs;
-  if (isSamePolicy && before?.knownPackets !== undefined) entry.knownPackets = before.knownPackets;
+  if (isSamePolicy && before !== undefined) Object.assign(entry, countsOf(before));
   if (kind === 'remove') {
     // A policy that is added and removed in the same batch never comes into force.
     batch.apply.delete(entry.id);

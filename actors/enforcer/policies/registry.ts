@@ -35,6 +35,8 @@ export type Entry = CommittedPolicy & {
   turn: number;
   /** Packets that it stopped of clients that were there before the attack. */
   knownPackets?: number;
+  /** The part of `knownPackets` that counts towards taking the policy back. An earlier release stored none. */
+  collateralPackets?: number;
   /** For a rate limit, the time since which it has had nothing to limit, Unix ms; 0 or absent while it has. */
   idleSinceMs?: number;
   /** A limit without anything to limit is released: it only watches whether the attack comes back. */
@@ -52,9 +54,14 @@ export const ruleInForce = ({
 }: Pick<Entry, 'rule' | 'isReleased'>): PolicyRule =>
   isReleased === true ? { ...rule, guardrails: { ...rule.guardrails, dry_run: true } } : rule;
 
-/** What the agent has observed of a policy stays true when a newer proof of it arrives. */
-export const observationsOf = ({ knownPackets, idleSinceMs, isReleased }: Entry) => ({
+/** The packets of known clients that a policy has stopped. */
+export const countsOf = ({ knownPackets, collateralPackets }: Entry) => ({
   ...(knownPackets !== undefined && { knownPackets }),
+  ...(collateralPackets !== undefined && { collateralPackets }),
+});
+
+/** What the agent has observed of a limit's traffic stays true when a newer proof of it arrives. */
+export const observationsOf = ({ idleSinceMs, isReleased }: Entry) => ({
   ...(idleSinceMs !== undefined && { idleSinceMs }),
   ...(isReleased !== undefined && { isReleased }),
 });

@@ -12,10 +12,8 @@ import type { Fx, State } from '../state.ts';
 import { type Entry, restartIdleTime } from './registry.ts';
 
 /** A policy that an operator has ordered or approved is never withdrawn here, because a person decided on it. */
-const isHarmful = (state: State, entry: Entry, { collateralPackets }: PolicyEffect): boolean =>
-  collateralPackets > state.config.knownPacketsMax &&
-  entry.anomaly !== '' &&
-  !state.approved.has(entry.id);
+const harmOf = (state: State, entry: Entry, { collateralPackets }: PolicyEffect): number =>
+  entry.anomaly === '' || state.approved.has(entry.id) ? 0 : collateralPackets;
 
 const takeBack = (state: State, entry: Entry, effect: PolicyEffect, fx: Fx): Refusal => {
   const { collateralPackets: packets } = effect;
@@ -68,7 +66,11 @@ export const reviewEffects = (
     packets += effect.knownPackets;
     const isNews = (entry.knownPackets ?? 0) !== effect.knownPackets;
     entry.knownPackets = effect.knownPackets;
-    if (isHarmful(state, entry, effect)) {
+    const harm = harmOf(state, entry, effect);
+    const isHarmful = harm > state.config.knownPacketsMax;
+    // A count above the bound is not kept, because a restarted agent might act on it before it has read the approvals.
+    entry.collateralPackets = isHarmful ? 0 : harm;
+    if (isHarmful) {
       refused.push(takeBack(state, entry, effect, fx));
       remove.push(entry);
     } else if (followAttack(entry, effect, state.config.idleLimitMs, atMs)) {

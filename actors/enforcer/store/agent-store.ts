@@ -1,7 +1,7 @@
 /**
- * The agent's SQLite file: its policies with checksums, the outbox of acknowledgements, and how far the agent has read
- * the topic of policies. They are in one file so that they cannot contradict each other: an agent that loses it starts
- * anew.
+ * The agent's SQLite file: its policies with checksums, the outbox of acknowledgements, how far the agent has read
+ * the topic of policies, and since when it has known each client. They are in one file so that they cannot contradict each
+ * other: an agent that loses it starts anew.
  */
 import { crypto } from '#native/crypto.ts';
 import { openStore, type Store } from '#native/store.ts';
@@ -12,6 +12,7 @@ import type { Ack } from '../acks/acks.ts';
 import type { Entry } from '../policies/registry.ts';
 import type { Commands } from '../state.ts';
 import { ADMISSIONS_TABLE, admissionRows } from './admission-table.ts';
+import { CLIENTS_TABLE, clientRows } from './client-table.ts';
 
 const MIGRATIONS = [
   `CREATE TABLE policies (id TEXT PRIMARY KEY, body TEXT NOT NULL, digest TEXT NOT NULL);
@@ -30,6 +31,7 @@ const MIGRATIONS = [
    DROP TABLE policies;
    ALTER TABLE entries RENAME TO policies;`,
   LAST_READ_TABLE,
+  CLIENTS_TABLE,
 ];
 /**
  * Each transaction waits for the disk, so published acknowledgements leave the outbox in batches: with the next save, after SETTLE_MS
@@ -137,6 +139,7 @@ export const openDisk = (file: string) => {
       acked.length = 0;
       return fresh;
     },
+    clients: clientRows(store),
     rewind: (): void => marks.rewind(TOPICS.policyUpdates),
     /** Schedules a published acknowledgement for deletion from the outbox. After a crash before that, it is sent again. */
     acked: (id: string): void => {

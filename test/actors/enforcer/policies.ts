@@ -27,9 +27,13 @@ import { anomalyTx, policyTx } from '#test/kit/chain/messages.ts';
 export const genesis = testGenesis();
 
 /** A chain on which the policy of one anomaly has been committed, the same proven again later, and its removal. */
-export const committedPolicy = (srcIp = '198.51.100.7', on = genesis) => {
+export const committedPolicy = (
+  srcIp = '198.51.100.7',
+  on = genesis,
+  more: Parameters<typeof anomalyTx>[0] = {},
+) => {
   const chain = chainOf(on);
-  const first = buildOn(chain, chain.head, [anomalyTx({ src_ip: srcIp })]).version;
+  const first = buildOn(chain, chain.head, [anomalyTx({ src_ip: srcIp, ...more })]).version;
   const key = first.policies[0]!.key;
   const policyId = key.slice('policies/'.length);
   commitTo(chain, first);

@@ -3,13 +3,23 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { KNOWN_BEFORE_MS } from '#actors/enforcer/backends/policy-effects.ts';
 import { auditFile, engageBrake, releaseBrake } from '#actors/enforcer/brake/file.ts';
 import { prepare } from '#actors/enforcer/cli.ts';
 import { config } from '#actors/enforcer/config.ts';
 import { writeKeyPair } from '#native/crypto.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
-import { ATTACKER, arrivals, type Scene, scene, VICTIM } from '#test/kit/machine/namespaces.ts';
+import {
+  ATTACKER,
+  arrivals,
+  attackers,
+  type Scene,
+  scene,
+  VICTIM,
+} from '#test/kit/machine/namespaces.ts';
 import { cybermesh, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
+import { viewsOf } from '../../actors/enforcer/agents.ts';
 import { committedPolicy, updateOf } from '../../actors/enforcer/policies.ts';
 import { type Agent, agentIn } from './agent.ts';
 import { hasNft } from './backends.ts';
@@ -57,6 +67,45 @@ describe.skipIf(!hasNft)('the agent over nftables (needs root and ip and nft and
     const flow = { from: ATTACKER[4], to: VICTIM[4], port: PORT };
     return arrivals(world.attacker, world.victim, flow);
   };
+
+  test('a limit that hurts a client from before a restart is taken back, and one on a newcomer is not', async () => {
+    const [client, newcomer] = [attackers(4, 2), attackers(4, 3)];
+    const limits = [client, newcomer].map((ip) =>
+      committedPolicy(ip, genesis, { type: 'port_scan', spoofable: true }),
+    );
+    const meet = async (from: string): Promise<void> => {
+      await world.attacker.ask({
+        op: 'tcp',
+        from,
+        to: VICTIM[4],
+        port: PORT,
+        timeoutMs: PATIENCE_MS,
+      });
+      await agent.tell({ kind: 'reconcile' });
+    };
+    let earlyMs = 2 * KNOWN_BEFORE_MS;
+    const restart = async (): Promise<void> => {
+      await agent.close();
+      agent = await begin(genesis, { knownPacketsMax: 0, peersShareMax: 1 });
+    };
+    const present = now;
+    now = () => present() - earlyMs;
+    await restart();
+    await meet(client);
+    earlyMs = KNOWN_BEFORE_MS / 2;
+    await meet(newcomer);
+    earlyMs = 0;
+    await restart();
+    await agent.receive(...limits.map((one) => updateOf(one)));
+    await restart();
+    for (const from of [newcomer, client]) {
+      await world.attacker.ask({ op: 'udp', from, to: VICTIM[4], port: PORT, count: 1000 });
+    }
+    await agent.tell({ kind: 'reconcile' });
+    const ids = limits.map(({ policyId }) => policyId);
+    const statuses = new Map((await viewsOf(agent)).map(({ id, status }) => [id, status]));
+    expect(ids.map((id) => statuses.get(id))).toEqual(['held', 'applied']);
+  });
 
   test('a committed policy drops packets for its time and no longer', async () => {
     await agent.close();

@@ -344,5 +344,6 @@ export const iptablesBackend = (options: FirewallOptions): Backend => {
     },
     options.now,
     options.exempt,
+    options.memory,
   );
 };

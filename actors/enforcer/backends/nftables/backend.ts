@@ -76,6 +76,7 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
     },
     now,
     exempt,
+    firewall.memory,
   );
 };
 

@@ -1,6 +1,7 @@
 /** What a policy does to clients decides how long it stays: the agent takes it back, or releases a limit. */
 import { expect, test } from 'vitest';
 import type { PolicyEffect } from '#actors/enforcer/backends/backend.ts';
+import { policyEffects } from '#actors/enforcer/backends/policy-effects.ts';
 import { config } from '#actors/enforcer/config.ts';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
 import { reviewEffects } from '#actors/enforcer/policies/review.ts';
@@ -43,6 +44,18 @@ test('what an operator ordered or approved is not taken back', () => {
   const { entry, state, review } = agentWith({ anomaly: 'anomaly-1' });
   state.approved = new Map([[entry.id, 'somebody']]);
   expect(review(harm)).toBeUndefined();
+});
+
+test('the harm that a policy has done counts on after a restart, unless it is approved', () => {
+  const afterRestart = (isApproved: boolean): number | undefined => {
+    const { entry, state, review } = agentWith({ anomaly: 'anomaly-1' });
+    if (isApproved) state.approved = new Map([[entry.id, 'somebody']]);
+    review({ knownPackets: 900, collateralPackets: 800 });
+    const effects = policyEffects();
+    effects.put(JSON.parse(JSON.stringify(entry)), NOW_MS);
+    return effects.effects().get(entry.id)?.collateralPackets;
+  };
+  expect([afterRestart(false), afterRestart(true)]).toEqual([800, 0]);
 });
 
 test('a limit without anything to limit is released, and limits again when the attack is back', () => {

@@ -1,11 +1,13 @@
 /** The agent's disk: no acknowledgement is lost, what has arrived leaves without a wait of its own, what came into force is remembered. */
 import path from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Ack } from '#actors/enforcer/acks/acks.ts';
 import type { Admission } from '#actors/enforcer/guardrails/admission.ts';
 import { MINUTE_MS, REMEMBERED_MAX } from '#actors/enforcer/guardrails/admission-history.ts';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
 import { openDisk } from '#actors/enforcer/store/agent-store.ts';
+import { clientRows } from '#actors/enforcer/store/client-table.ts';
+import { DiskFullError } from '#native/disk.ts';
 import { openStore } from '#native/store.ts';
 import { utf8 } from '#proto/bytes.ts';
 import { BEGINNING } from '#runtime/bus/protocol.ts';
@@ -30,10 +32,11 @@ afterEach(() => {
 });
 
 const ackOf = (id: string): Ack => ({ id, policyId: `policy-${id}`, bytes: utf8(id) });
+const MIGRATED = Array<string>(7).fill('');
 const nothing = { entries: [], forgotten: [], admitted: [], positions: [] };
 /** As whoever starts after a crash at this moment would find it. */
 const found = (table = 'outbox'): readonly string[] => {
-  const store = openStore(file(), { migrations: ['', '', '', '', '', ''] });
+  const store = openStore(file(), { migrations: MIGRATED });
   try {
     const rows = store.statement<[], { id: string }>(`SELECT id FROM ${table} ORDER BY seq`);
     return rows.all().map(({ id }) => id);
@@ -138,13 +141,36 @@ test('offsets that were stored without their last records stay valid', () => {
   const disk = begin();
   disk.save({ ...nothing, acks: [], positions: positions([0, 3], [1, 5]) });
   disk.close();
-  const old = openStore(file(), { migrations: ['', '', '', '', '', ''] });
-  for (const sql of ['DROP TABLE last_read', 'PRAGMA user_version = 5']) old.statement(sql).run();
+  const old = openStore(file(), { migrations: MIGRATED });
+  for (const sql of ['DROP TABLE clients', 'DROP TABLE last_read', 'PRAGMA user_version = 5'])
+    old.statement(sql).run();
   old.close();
   const next = begin();
   expect(next.load(0)).toMatchObject({ positions: [4, 6], lastRead: [] });
   next.save({ ...nothing, acks: [], positions: positions([1, 6], [1, 7]) });
   expect(next.load(0)).toMatchObject({ positions: [4, 8], lastRead: positions([1, 7]) });
+});
+
+test('the clients that were kept last are known after a restart, and no others', () => {
+  const { clients } = begin();
+  clients.keep(new Map(Object.entries({ '192.0.2.1': 1, '192.0.2.2': 2, '2001:db8::3': 3 })));
+  const last = new Map(Object.entries({ '192.0.2.2': 4, '2001:db8::3': 3 }));
+  clients.keep(last);
+  expect(begin().clients.recall()).toEqual(last);
+});
+
+test('clients that a full disk has refused are written with the next ones', () => {
+  begin();
+  const store = openStore(file(), { migrations: MIGRATED });
+  open.push(store);
+  const transaction = vi.fn(store.transaction).mockImplementationOnce(() => {
+    throw new DiskFullError(file());
+  });
+  const rows = clientRows({ ...store, transaction: transaction as typeof store.transaction });
+  const clients = new Map([['192.0.2.1', 1]]);
+  rows.keep(clients);
+  rows.keep(clients);
+  expect(begin().clients.recall()).toEqual(clients);
 });
 
 test('when an agent began is known over its restarts', () => {
@@ -191,7 +217,7 @@ test('policies that an agent wrote while ids were the key are read on', () => {
   const disk = begin();
   keep(disk, [entryOf('b', 'applied'), entryOf('a', 'applied')]);
   disk.close();
-  const old = openStore(file(), { migrations: ['', '', '', '', '', ''] });
+  const old = openStore(file(), { migrations: MIGRATED });
   old.transaction(() => {
     for (const sql of [
       'ALTER TABLE policies RENAME TO entries',
@@ -199,6 +225,7 @@ test('policies that an agent wrote while ids were the key are read on', () => {
       'INSERT INTO policies SELECT id, body, digest FROM entries ORDER BY seq',
       'DROP TABLE entries',
       'DROP TABLE last_read',
+      'DROP TABLE clients',
       'PRAGMA user_version = 4',
     ]) {
       old.statement(sql).run();
