@@ -35,9 +35,6 @@ export type HostTable = {
   readonly candidates: Lru<Key, number>;
   /** Outlasts `candidates` when a flood turns those over. Each slot holds a hash, with a count of packets in its lowest bits. */
   readonly traces: Int32Array;
-  /** How many addresses have got their entry by a trace in `tracedSecond`. */
-  traced: number;
-  tracedSecond: number;
   readonly hostsMax: number;
   /** The indexes in `places` that are not in use. They are used first, so that memory follows the number of active hosts. */
   free: number[];
@@ -51,8 +48,8 @@ const PROMOTED_AT = 3;
 const CANDIDATES_PER_HOST = 4;
 const TRACES_PER_HOST = 64;
 const COUNT_BITS = 3;
-/** The addresses of a large botnet all come back, and must not take the whole table in less time than this. */
-const TRACED_FILL_S = 32;
+/** The addresses of a large botnet all come back, and must not evict the other hosts. So traces fill only this share of the table. */
+const TRACED_SHARE_MAX = 0.75;
 const NEIGHBOURS = 8;
 
 export const newHostTable = (side: WindowSide, hostsMax: number): HostTable => ({
@@ -64,8 +61,6 @@ export const newHostTable = (side: WindowSide, hostsMax: number): HostTable => (
   taken: new Set(),
   candidates: newLru(),
   traces: new Int32Array(2 ** Math.ceil(Math.log2(TRACES_PER_HOST * hostsMax))),
-  traced: 0,
-  tracedSecond: 0,
   hostsMax,
   free: [],
   hand: 0,
@@ -76,7 +71,6 @@ export const clearHostTable = (table: HostTable): void => {
   table.index.fill(0);
   clear(table.candidates);
   table.traces.fill(0);
-  table.traced = table.tracedSecond = 0;
   // The places are handed out in the same order as in a new table, so that a file gives the same result after another.
   table.free = [...table.places.keys()].reverse();
   for (const host of table.places) host.dirty = false;
@@ -180,28 +174,21 @@ const freePlace = (table: HostTable, second: number): number => {
  * Counts a packet in the trace of its address, and returns true when that is enough for a full entry. Another address replaces a
  * trace only by chance, so a source that keeps sending gets through sooner or later.
  */
-const isTraced = (table: HostTable, hash: number, second: number): boolean => {
-  const { traces, hostsMax } = table;
+const isTraced = ({ traces, taken, hostsMax }: HostTable, hash: number): boolean => {
   const at = hash & (traces.length - 1);
   const print = hash & ~COUNT_BITS;
   const seen = (traces[at]! & ~COUNT_BITS) === print ? (traces[at]! & COUNT_BITS) + 1 : 1;
-  if (seen < PROMOTED_AT) {
-    traces[at] = print | seen;
-    return false;
-  }
-  if (second !== table.tracedSecond) table.traced = 0;
-  table.tracedSecond = second;
-  if (table.traced * TRACED_FILL_S >= hostsMax) return false;
-  table.traced += 1;
-  return true;
+  if (seen >= PROMOTED_AT) return taken.size < TRACED_SHARE_MAX * hostsMax;
+  traces[at] = print | seen;
+  return false;
 };
 
 /** Counts a packet of a candidate. Returns true when the address has enough packets for a full entry. */
-const isPromoted = (table: HostTable, key: Key, hash: number, second: number): boolean => {
+const isPromoted = (table: HostTable, key: Key, hash: number): boolean => {
   const { candidates, traces } = table;
   const sizeMax = table.hostsMax * CANDIDATES_PER_HOST;
   const seen = (peek(candidates, key) ?? 0) + 1;
-  if (seen >= PROMOTED_AT || (sizeOf(candidates) >= sizeMax && isTraced(table, hash, second))) {
+  if (seen >= PROMOTED_AT || (sizeOf(candidates) >= sizeMax && isTraced(table, hash))) {
     remove(candidates, key);
     traces[hash & (traces.length - 1)] = 0;
     return true;
@@ -219,7 +206,7 @@ export const touch = (
   second: number,
 ): Host | undefined => {
   const known = find(table, hash, view, offset);
-  if (known !== undefined || !isPromoted(table, keyOf(view, offset), hash, second)) return known;
+  if (known !== undefined || !isPromoted(table, keyOf(view, offset), hash)) return known;
   const place = freePlace(table, second);
   const host = table.places[place]!;
   recycle(host, hash, view, offset);

@@ -86,9 +86,9 @@ test('a flood from spoofed addresses does not keep a slow scanner from getting w
 });
 
 test('a flood whose many addresses come back does not evict the other hosts', () => {
-  const flood = synFlood('192.168.0.1', 1_000, 1);
-  const rounds = Array.from({ length: 6 }, (_, k) =>
-    flood.map((one) => ({ ...one, atMs: one.atMs + 1_000 * k })),
+  const flood = synFlood('192.168.0.1', 400, 10);
+  const rounds = Array.from({ length: 15 }, (_, k) =>
+    flood.map((one) => ({ ...one, atMs: one.atMs + 4_000 * k })),
   );
   const windows = newWindows({ hostsMax: 64 });
   windowsOf(rounds.flat(), windows);
