@@ -1,7 +1,7 @@
 /** Counts the failed attempts of a host, which no scan can avoid. */
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
-import { acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
+import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { E, STATE } from './conversation.ts';
 import { type Host, markFailure, unmarkFailure } from './host.ts';
 import { isCalledByName } from './named-places.ts';
@@ -50,7 +50,7 @@ const isWished = ({ services, segment }: Windows): boolean => {
 };
 
 /** Whether either table of services has the entry. */
-export const isInServices = (
+const isInServices = (
   { services, ownServices, segment }: Windows,
   ends: number,
   what: number,
@@ -58,12 +58,26 @@ export const isInServices = (
   areAcquainted(services, ends, what, segment.second) ||
   areAcquainted(ownServices, ends, what, segment.second);
 
-/** Remembers a service between the hosts of the current packet or flow. */
-const keepService = (windows: Windows, view: DataView, ends: number, portHash: number): void => {
+/** Whether a call or a login is remembered. `services` has the external calls, and whatever an earlier version saved. */
+export const isInCalls = (
+  { services, ownCalls, segment }: Windows,
+  ends: number,
+  what: number,
+): boolean =>
+  areAcquainted(services, ends, what, segment.second) ||
+  areAcquainted(ownCalls, ends, what, segment.second);
+
+/** Adds an entry to `services`, and also to `own` if the hosts of the current packet or flow are at one site. */
+const keep = (
+  windows: Windows,
+  own: Acquaintances,
+  view: DataView,
+  ends: number,
+  what: number,
+): void => {
   const { second, sourceAt, destinationAt } = windows.segment;
-  acquaint(windows.services, ends, portHash, second);
-  if (isOneHouse(view, sourceAt, destinationAt))
-    acquaint(windows.ownServices, ends, portHash, second);
+  acquaint(windows.services, ends, what, second);
+  if (isOneHouse(view, sourceAt, destinationAt)) acquaint(own, ends, what, second);
 };
 
 /** Whether the current datagram comes from a service that has answered its receiver before, so the sensor missed the request. */
@@ -116,7 +130,7 @@ const ANY_PORT = mix(2 ** 16);
 
 /** Remembers that a client has completed a connection to this server. */
 export const noteCall = (windows: Windows, view: DataView, client: number, server: number): void =>
-  keepService(windows, view, pair(client, server), ANY_PORT);
+  keep(windows, windows.ownCalls, view, pair(client, server), ANY_PORT);
 
 /**
  * Remembers a connection whose client sent the current packet. If its start was not seen (`isBegun` is false), the sender counts as
@@ -145,18 +159,18 @@ export const noteUnprovenCall = (windows: Windows, view: DataView, turn: Turn): 
 
 /** Whether the client has connected to the server within the last hour. */
 export const hasCalled = (windows: Windows, client: number, server: number): boolean =>
-  isInServices(windows, pair(client, server), ANY_PORT);
+  isInCalls(windows, pair(client, server), ANY_PORT);
 
 /**
  * Whether the hosts of the current packet or flow have had a connection within the last hour. Browsing soon replaces all of
  * `acquaintances` in a large network, but not the calls within a site.
  */
-export const areKnownPeers = ({ acquaintances, ownServices, segment }: Windows): boolean => {
+export const areKnownPeers = ({ acquaintances, ownCalls, segment }: Windows): boolean => {
   const { sourceHash, destinationHash, second } = segment;
   return (
     areAcquainted(acquaintances, sourceHash, destinationHash, second) ||
-    areAcquainted(ownServices, pair(sourceHash, destinationHash), ANY_PORT, second) ||
-    areAcquainted(ownServices, pair(destinationHash, sourceHash), ANY_PORT, second)
+    areAcquainted(ownCalls, pair(sourceHash, destinationHash), ANY_PORT, second) ||
+    areAcquainted(ownCalls, pair(destinationHash, sourceHash), ANY_PORT, second)
   );
 };
 
@@ -240,7 +254,13 @@ export const noteService = (
     acquaint(windows.services, pair(client, ANY_SERVER), mix(port), second);
   }
   if (!isSuccess(turn, protocol)) return;
-  keepService(windows, view, endsOf(windows, turn, peerHash), hashOfPort(protocol, port));
+  keep(
+    windows,
+    windows.ownServices,
+    view,
+    endsOf(windows, turn, peerHash),
+    hashOfPort(protocol, port),
+  );
 };
 
 /**
@@ -257,7 +277,7 @@ export const noteLongService = (windows: Windows, view: DataView, turn: Turn): v
   // In a connection that is first seen in midstream, the lower port is the service's.
   const isOfClient = turn.settled ? sourcePort > destinationPort : turn.fromInitiator;
   const ends = isOfClient ? pair(sourceHash, destinationHash) : pair(destinationHash, sourceHash);
-  keepService(windows, view, ends, mix(isOfClient ? destinationPort : sourcePort));
+  keep(windows, windows.ownServices, view, ends, mix(isOfClient ? destinationPort : sourcePort));
   // An attacker can pose as the server of a connection whose start was not seen, so only the client's packets count.
   if (isOfClient) noteConnection(windows, view, state === STATE.complete);
   else if (turn.settled) {

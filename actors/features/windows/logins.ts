@@ -2,7 +2,7 @@
 import { SPEECH } from '#proto/flow-batch.ts';
 import { acquaint, isOneHouse, RETRY_WEIGHT } from './acquaintances.ts';
 import { C, plus } from './counters.ts';
-import { isInServices } from './failures.ts';
+import { isInCalls } from './failures.ts';
 import { FTP, haveTransferred } from './ftp-transfers.ts';
 import { type Host, isNewRefusal } from './host.ts';
 import { isProxy } from './shared-address.ts';
@@ -132,17 +132,16 @@ export const noteWork = (
   // An external client's session without a rejection may have been anonymous, unless it was SSH.
   if (turn.speech !== SPEECH.ssh && !isOneHouse(view, sourceAt, destinationAt)) return;
   const ends = pairOfEquals(sourceHash, destinationHash);
-  if (works) acquaint(windows.ownServices, ends, workedAt(port), second);
-  acquaint(windows.ownServices, ends, admittedAt(port), second);
+  if (works) acquaint(windows.ownCalls, ends, workedAt(port), second);
+  acquaint(windows.ownCalls, ends, admittedAt(port), second);
   if (isIn && turn.closed && client?.authPort === port) {
     client.typosDue = Math.min(TYPOS_DUE_MAX, client.typosDue + TYPOS_PER_LOGIN);
   }
 };
 
-/** Relations that an earlier version saved have their logins in `services`. */
 const isRemembered = (windows: Windows, what: number): boolean => {
   const { sourceHash, destinationHash } = windows.segment;
-  return isInServices(windows, pairOfEquals(sourceHash, destinationHash), what);
+  return isInCalls(windows, pairOfEquals(sourceHash, destinationHash), what);
 };
 
 /** The weight of a login that a proxy has forwarded. Its users together mistype as often as one machine guesses. */

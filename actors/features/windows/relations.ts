@@ -9,6 +9,7 @@ type Known = {
   readonly acquaintances: Acquaintances;
   readonly services: Acquaintances;
   readonly ownServices: Acquaintances;
+  readonly ownCalls: Acquaintances;
   readonly lostNames: Acquaintances;
   readonly routines: Routines;
   readonly second: number;
@@ -27,18 +28,19 @@ const OVERLAP_MAX_S = 60;
 /** After a longer pause, addresses may belong to other machines. */
 const PAUSE_MAX_S = 86_400;
 
-const acquaintancesOf = ({ acquaintances, services, lostNames, ownServices }: Known) =>
-  [acquaintances, services, lostNames, ownServices] as const;
+const acquaintancesOf = ({ acquaintances, services, lostNames, ownServices, ownCalls }: Known) =>
+  [acquaintances, services, lostNames, ownServices, ownCalls] as const;
 
-/** The tables in the order in which they are saved. `ownServices` is last, because older files lack it. */
+/** The tables in the order in which they are saved. Older files lack the last one or two. */
 const tablesOf = ({
   acquaintances,
   services,
   lostNames,
   routines,
   ownServices,
+  ownCalls,
 }: Known): readonly Uint32Array[] =>
-  [acquaintances, services, lostNames, routines, ownServices].map(({ words }) => words);
+  [acquaintances, services, lostNames, routines, ownServices, ownCalls].map(({ words }) => words);
 
 const lengthOf = (tables: readonly Uint32Array[]): number =>
   tables.reduce((sum, { length }) => sum + length, 0);
@@ -63,7 +65,8 @@ export const resumeRelations = (windows: Known, relations: Relations, second: nu
   const pauseS = second - lastSecond;
   const tables = tablesOf(windows);
   if (second <= firstSecond || pauseS < -OVERLAP_MAX_S || pauseS > PAUSE_MAX_S) return;
-  if (words.length !== lengthOf(tables) && words.length !== lengthOf(tables.slice(0, -1))) return;
+  const lengths = [tables, tables.slice(0, -1), tables.slice(0, -2)].map(lengthOf);
+  if (!lengths.includes(words.length)) return;
   let at = 0;
   for (const table of tables) {
     table.set(words.subarray(at, at + table.length));

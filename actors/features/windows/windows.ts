@@ -60,8 +60,10 @@ export type Windows = {
   readonly acquaintances: Acquaintances;
   /** Clients and the services that have answered them, keyed by the hash of both addresses and the hash of the port. */
   readonly services: Acquaintances;
-  /** The same for servers at the client's own site, and for logins. In a large network, browsing replaces all of `services` within minutes. */
+  /** The same for servers at the client's own site. In a large network, browsing replaces all of `services` within minutes. */
   readonly ownServices: Acquaintances;
+  /** Calls within a site, and logins. One connection makes up to three of these, which would crowd out `ownServices`. */
+  readonly ownCalls: Acquaintances;
   /** DNS servers and the names for which they have returned NXDOMAIN. */
   readonly lostNames: Acquaintances;
   readonly routines: Routines;
@@ -117,6 +119,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     acquaintances: newAcquaintances(),
     services: newAcquaintances(2),
     ownServices: newAcquaintances(2),
+    ownCalls: newAcquaintances(4),
     lostNames: newAcquaintances(),
     routines: newRoutines(),
     fragments: newFragments(),

@@ -166,6 +166,18 @@ test('nor if its connections have been open for more than an hour', () => {
   expect(failuresIn(round(4_500_000, CONNECT), windows)).toBe(0);
 });
 
+test('nor do the calls and logins of other clients take the room of its services', () => {
+  // Their services alone fill a third of this table.
+  const windows = { ...newWindows(), ownServices: { words: new Uint32Array(2 * 1_024) } };
+  windowsOf(round(0, POLL).flatMap(answered), windows);
+  const logins = Array.from({ length: 300 }, (_, k) =>
+    session(2_000 + 100 * k, clientOf(k), 50_000, '10.1.0.1', 445, 300),
+  );
+  windowsOf(logins.flat(), windows);
+  browse(windows);
+  expect(failuresIn(round(600_000, POLL), windows)).toBeLessThan(10);
+});
+
 test('nor does it make an outdated password a reason for a drop', () => {
   const login = (atMs: number, speech: number): Packet[] =>
     session(atMs, MONITOR, 40_000 + atMs / 1_000, '10.8.0.1', 1_883, 60).map((one) =>

@@ -142,20 +142,25 @@ test('a disk that refuses them stops nothing', async () => {
   expect(sensor.warnings).toEqual(Array(2).fill(expect.stringMatching(/cannot be saved/)));
 });
 
-const OWN_SERVICES_BYTES = 1 << 20;
+const OWN_CALLS_BYTES = 2 << 20;
+const OWN_BYTES = (1 << 20) + OWN_CALLS_BYTES;
 
 test('sizes and hashes of the tables stay as they are, or files of this version need a migration', async () => {
   const words = gunzipSync(readFileSync(fileIn(await used())));
   const hashOf = (bytes: Buffer): string =>
     createHash('sha256').update(bytes).digest('hex').slice(0, 16);
-  expect(hashOf(words.subarray(0, -OWN_SERVICES_BYTES))).toBe('1c9e3274c2932247');
-  expect(hashOf(words.subarray(-OWN_SERVICES_BYTES))).toBe('2fdb3c07c46b0c45');
+  expect(hashOf(words.subarray(0, -OWN_BYTES))).toBe('1c9e3274c2932247');
+  expect(hashOf(words.subarray(-OWN_BYTES, -OWN_CALLS_BYTES))).toBe('6602749703ea1041');
+  expect(hashOf(words.subarray(-OWN_CALLS_BYTES))).toBe('bdbfe5da2f60da74');
 });
 
-test('a file without the table of internal services is used', async () => {
+test.each([
+  ['calls', OWN_CALLS_BYTES],
+  ['services', OWN_BYTES],
+])('a file from before the table of internal %s is used', async (_, missingBytes) => {
   const folder = await used();
   const words = gunzipSync(readFileSync(fileIn(folder)));
-  writeFileSync(fileIn(folder), gzipSync(words.subarray(0, -OWN_SERVICES_BYTES), { level: 1 }));
+  writeFileSync(fileIn(folder), gzipSync(words.subarray(0, -missingBytes), { level: 1 }));
   const sensor = await live(folder);
   sensor.hear(2, 60);
   expect([sensor.pairs(), sensor.warnings]).toEqual([2, []]);
