@@ -14,7 +14,11 @@ import { isService } from './services.ts';
 
 type Swarm = {
   readonly sinceS: number;
+  /** The newest peers. */
   readonly peers: string[];
+  /** How many older peers have left `peers`; missing until the first has. */
+  older?: number;
+  /** How many of both did not answer. */
   silent: number;
   /** The host has used a file-sharing protocol since `sinceS`. */
   isSharer: boolean;
@@ -62,13 +66,13 @@ export const swarm = (
   const target = digitsAt(view, row * size + offset.destination);
   if (!now.peers.includes(target)) {
     if (now.peers.length >= PEERS_KEPT) {
-      // It is not stored which peers were silent, so the oldest takes an average share with it.
-      now.silent -= now.silent / now.peers.length;
+      now.older = (now.older ?? 0) + 1;
       now.peers.shift();
     }
     now.peers.push(target);
     if (get.forwardPackets(view, row) === get.packets(view, row)) now.silent += 1;
   }
-  const isMany = now.peers.length >= SWARM_PEERS;
-  return isMany && now.silent >= SILENT_SHARE_MIN * now.peers.length ? now.peers.length : undefined;
+  // The share is that of the whole hour, because all the newest peers of a busy host are silent when its uplink fails.
+  const all = now.peers.length + (now.older ?? 0);
+  return all >= SWARM_PEERS && now.silent >= SILENT_SHARE_MIN * all ? now.peers.length : undefined;
 };

@@ -93,23 +93,23 @@ test('data are carried off where more speaks for it than their size', () => {
   expect(accusedOf(fetched, left)).toEqual([STOLEN]);
 });
 
-/** Datagrams to so many strangers; every `answered`th one answers, and so do the first `alive`. */
+/** Datagrams to so many strangers; every `answered`th one answers, and so do those that are `alive`. */
 const asked = (
   peers: number,
   answered: number,
   doubts: number = DOUBT.unheard,
   port = 16_464,
   to = (i: number) => `198.${51 + (i >> 8)}.${i & 255}.7`,
-  alive = 0,
+  alive = (_: number) => false,
 ) => {
   const flows = Array.from({ length: peers }, (_, i) => ({
-    ...{ atS: 9 * i, to: to(i), port, doubts, up: 20, down: 0 },
+    ...{ atS: 5 * i, to: to(i), port, doubts, up: 20, down: 0 },
   }));
   const batch = batchOf(flows);
   const view = recordsOf(batch.columns);
   for (let row = 0; row < peers; row += 1) {
     FLOW.set.protocol(view, row, 17);
-    FLOW.set.packets(view, row, row < alive || row % answered === 0 ? 2 : 1);
+    FLOW.set.packets(view, row, alive(row) || row % answered === 0 ? 2 : 1);
     FLOW.set.forwardPackets(view, row, 1);
   }
   return judge(batch).filter(({ reasons }) => reasons[0].feature === 'habit.swarm').length > 0;
@@ -125,9 +125,14 @@ test('a list of strangers of whom many have gone is asked by malware without a m
 
 test('peers that have answered earlier in the hour do not hide such a list', () => {
   const isFound = (answered: number): boolean =>
-    asked(390, answered, DOUBT.unheard, 16_464, undefined, 200);
+    asked(450, answered, DOUBT.unheard, 16_464, undefined, (i) => i < 200);
   expect(isFound(5)).toBe(true);
   expect(isFound(1)).toBe(false);
+});
+
+test('a few minutes without an uplink do not make one of the peers of a busy host', () => {
+  const isUp = (i: number): boolean => i < 500 || i >= 600;
+  expect(asked(700, 700, DOUBT.unheard, 16_464, undefined, isUp)).toBe(false);
 });
 
 test('an IPv6 group is no stranger, and an IPv6 host is one whatever its last bytes are', () => {
