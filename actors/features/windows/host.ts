@@ -204,6 +204,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     typosDue: 0,
     systems: 0,
     systemsBefore: 0,
+    earlySystem: 0,
     sizes: 0,
     sizesBefore: 0,
     periodSecond: 0,

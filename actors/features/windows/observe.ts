@@ -40,7 +40,7 @@ import { noteRepeat } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
 import { followRoutine, noteFleet } from './routines.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
-import { noteClient, noteUnproven } from './shared-address.ts';
+import { noteClient, noteOvertaken, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
 import { countSyn } from './syns.ts';
 import { isRequest, isWeb, type Turn } from './turn.ts';
@@ -129,9 +129,8 @@ export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort:
   if (turn.answered && !turn.fromInitiator && windows.segment.protocol === TCP)
     plus(host, C.synAck);
   if (rst && windows.segment.protocol === TCP) plus(host, C.rst);
-  // For a server, an overtaken handshake counts with its SYN-ACK, because the client may have nothing left to send.
-  const isEarly = turn.isOvertaken && host.side === 'destination';
-  if (isEarly ? turn.answered : turn.completed) plus(host, C.handshakes);
+  // An overtaken handshake counts with its SYN-ACK, because the client may have nothing left to send.
+  if (turn.isOvertaken ? turn.answered : turn.completed) plus(host, C.handshakes);
   if (turn.probed) plus(host, C.probes);
   if (turn.engaged) plus(host, C.engaged);
   if (turn.isSwollen) plus(host, C.swollenEchoes);
@@ -180,6 +179,7 @@ const countParties = (
   if (turn.asked || turn.closed) noteWork(windows, view, beginner, turn, port);
   if (beginner !== undefined) {
     if (hasNews && ahead) noteClient(beginner, p, turn, view);
+    if (turn.isOvertaken && !ahead) noteOvertaken(beginner, p.second);
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);
     if (hasNews) countTurn(windows, beginner, turn, port);
     if (turn.asked || turn.closed) {

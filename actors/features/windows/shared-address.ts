@@ -17,6 +17,8 @@ export type Clients = {
   /** Classes of the hop limits with which connections were completed. */
   systems: number;
   systemsBefore: number;
+  /** The class of the newest acknowledgement that was seen before its SYN-ACK. */
+  earlySystem: number;
   /** The size classes of web responses. */
   sizes: number;
   sizesBefore: number;
@@ -34,7 +36,7 @@ export type Clients = {
 export const forgetClients = (clients: Clients): void => {
   clients.systems = clients.systemsBefore = clients.sizes = clients.sizesBefore = 0;
   clients.periodSecond = clients.proxySecond = clients.busySecond = clients.unprovenSecond = 0;
-  clients.checkerSecond = 0;
+  clients.checkerSecond = clients.earlySystem = 0;
 };
 
 const turnPeriod = (clients: Clients, second: number): void => {
@@ -49,13 +51,22 @@ const turnPeriod = (clients: Clients, second: number): void => {
 
 const UNPROVEN_SYSTEM = 8;
 
+/** Operating systems start with a TTL of 64, 128 or 255, and no path is long enough to confuse them. */
+const systemOf = (ttl: number): number => (ttl <= 64 ? 1 : ttl <= 128 ? 2 : 4);
+
+/** A late SYN-ACK has confirmed the client's acknowledgement, which may have been its last segment. */
+export const noteOvertaken = (clients: Clients, second: number): void => {
+  turnPeriod(clients, second);
+  clients.systems |= clients.earlySystem;
+};
+
 /** Follows a packet from the initiator of a conversation. */
 export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataView): void => {
   if (turn.completed && p.ttl > 0) {
     turnPeriod(clients, p.second);
-    // Operating systems start with a TTL of 64, 128 or 255, and no path is long enough to confuse them.
-    clients.systems |= p.ttl <= 64 ? 1 : p.ttl <= 128 ? 2 : 4;
+    clients.systems |= systemOf(p.ttl);
   }
+  if (turn.engaged && p.ttl > 0) clients.earlySystem = systemOf(p.ttl);
   // An attacker can stall a server from a spoofed address whose real owner completes other connections.
   if (turn.stalled && !turn.isProven) {
     turnPeriod(clients, p.second);

@@ -8,6 +8,7 @@ import {
   RST,
   SYN,
   SYN_ACK,
+  session,
   windowsOf,
 } from '#test/kit/traffic/traffic.ts';
 
@@ -95,15 +96,25 @@ test.each([ACK, RST, FIN_ACK])(
   },
 );
 
-test.each([ACK, RST, FIN_ACK])('nor is it half-open at its server (flags %i)', (endFlags) => {
+test.each([ACK, RST, FIN_ACK])('nor is it half-open on either side (flags %i)', (endFlags) => {
   const checks = Array.from({ length: 21 }, (_, k) =>
     overtaken(endFlags, 901).map((one) => ({
       ...one,
       [one.from === CLIENT ? 'fromPort' : 'toPort']: 50_000 + k,
     })),
   );
-  const window = lastWindow(windowsOf(checks.flat()), 'destination', SERVER, 10_000);
-  expect(window.of('handshakes')).toBe(21);
+  const windows = windowsOf(checks.flat());
+  expect(lastWindow(windows, 'destination', SERVER, 10_000).of('handshakes')).toBe(21);
+  expect(lastWindow(windows, 'source', CLIENT, 10_000).of('handshakes')).toBe(21);
+});
+
+test.each([
+  [901, 1],
+  [902, 0],
+])('its TTL can show a shared address only with the right ACK (%i)', (acknowledgement, shared) => {
+  const other = session(10, CLIENT, 50_001, SERVER, 554, 140).map((one) => ({ ...one, ttl: 128 }));
+  const check = overtaken(RST, acknowledgement).map((one) => ({ ...one, ttl: 64 }));
+  expect(ofClient([...check, ...other]).of('sharedSource')).toBe(shared);
 });
 
 test('an overtaken handshake counts once for each side if the connection goes on', () => {
