@@ -30,7 +30,9 @@ export const countSyn = (
   const isSyn = turn.fromInitiator && (tcpFlags & (syn | ack)) === syn;
   if (!isSyn && !turn.answered && !isPassedCheck(turn)) return;
   const isKnown = turn.isRoutine || isServed(windows, turn, peerHash, port);
-  const weight = (1 - RETRY_WEIGHT) * (turn.answered ? -1 : 1);
+  // A SYN-ACK that the reset of its check has overtaken is both an answer and a passed check.
+  const sign = Number(isSyn || isPassedCheck(turn)) - Number(turn.answered);
+  const weight = (1 - RETRY_WEIGHT) * sign;
   if (isKnown && beginner !== undefined) plus(beginner, C.retries, weight);
   if (target === undefined) return;
   if (isSyn) addFresh(target, timeUs, 1);

@@ -130,6 +130,15 @@ const onSynAck = ({ turn, words }: Connections, at: number, p: Segment): void =>
   words[at + E.answerBytes] = words[at + E.answered] = 0;
 };
 
+/** The reset of a half-open check can overtake its SYN-ACK too, which then counts for both. */
+const onRefused = ({ turn, words }: Connections, at: number, p: Segment): void => {
+  turn.stray = turn.fromInitiator;
+  const isSynAck = (p.tcpFlags & (syn | ack)) === (syn | ack);
+  if (turn.fromInitiator || !isSynAck || words[at + E.answerNext] !== 0) return;
+  words[at + E.answerNext] = p.sequence + 1;
+  turn.answered = turn.withdrawn = true;
+};
+
 const onInitiator = (table: Connections, at: number, p: Segment): void => {
   const { turn } = table;
   const state = table.words[at + E.state];
@@ -266,10 +275,7 @@ export const followTcp = (
   const state = table.words[at + E.state];
   turn.isProven = state === STATE.complete;
   if ((flags & rst) !== 0) return onReset(table, at, p);
-  if (state === STATE.refused) {
-    turn.stray = turn.fromInitiator;
-    return;
-  }
+  if (state === STATE.refused) return onRefused(table, at, p);
   if (state === STATE.lone) onLone(table, at, p, source, destination);
   else if (state === STATE.unaskedAnswer) onUnaskedAnswer(table, at, p);
   else if ((flags & (syn | ack)) === (syn | ack)) {

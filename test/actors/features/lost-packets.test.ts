@@ -125,3 +125,23 @@ test('an overtaken handshake counts once for each side if the connection goes on
   expect(lastWindow(windows, 'source', CLIENT, 10_000).of('handshakes')).toBe(1);
   expect(lastWindow(windows, 'destination', SERVER, 10_000).of('handshakes')).toBe(1);
 });
+
+test('half-open checks count the same if their resets overtake the SYN-ACKs', () => {
+  const countsOf = (synAckMs: number): number[] => {
+    const checks = Array.from({ length: 40 }, (_, k) => {
+      const [atMs, port, service] = [200 * k, 50_000 + k, 8_000 + (k % 5)];
+      const [there, here] = [
+        { fromPort: port, toPort: service },
+        { fromPort: service, toPort: port },
+      ];
+      return [
+        { ...HANDSHAKE[0]!, ...there, atMs },
+        { ...HANDSHAKE[1]!, ...here, atMs: atMs + synAckMs },
+        { ...out, ...there, atMs: atMs + 2, flags: RST, sequence: 101 },
+      ].sort((a, b) => a.atMs - b.atMs);
+    });
+    const { of } = ofClient(checks.flat());
+    return [of('synAck'), of('failedPairs'), of('retries'), of('handshakes')];
+  };
+  expect(countsOf(3)).toEqual(countsOf(1));
+});
