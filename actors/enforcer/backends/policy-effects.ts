@@ -69,7 +69,13 @@ type Policy = {
   effect: PolicyEffect;
 };
 
-type Counted = { readonly address: Address; readonly packets: number; readonly sinceMs: number };
+type Counted = {
+  readonly address: Address;
+  readonly packets: number;
+  readonly sinceMs: number;
+  /** Looked up for the first limit on the address only, because there may be thousands of blocks. */
+  isBlocked?: boolean;
+};
 
 /** Packets that count for the limits on any of these addresses. */
 type Metered = { readonly addresses: readonly Address[]; readonly packets: number };
@@ -109,8 +115,11 @@ const effectOf = (
   const isTarget = (address: Address): boolean => covers(policy, address);
   const metered = (): number => sum(strangers.filter(({ addresses }) => addresses.some(isTarget)));
   // Blocks come first in the firewall, so no packet of a blocked address reaches a limit.
-  const isReached = ({ address }: Counted): boolean =>
-    !isLimit || !blocks.some((block) => covers(block, address));
+  const isReached = (hit: Counted): boolean => {
+    if (!isLimit) return true;
+    hit.isBlocked ??= blocks.some((block) => covers(block, hit.address));
+    return !hit.isBlocked;
+  };
   const stopped =
     stops === 'nothing' ? [] : hits.filter((one) => isTarget(one.address) && isReached(one));
   const known = stopped.filter((one) => one.sinceMs <= committedMs - KNOWN_BEFORE_MS);

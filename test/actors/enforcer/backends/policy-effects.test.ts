@@ -77,3 +77,24 @@ test('the last packets of a block that has ended do not count against a limit', 
   effects.drop(entries[1]!.id);
   expect([stop()[0], stop()[0]]).toEqual([0, 50]);
 });
+
+test('among many blocks, forty limits on the same clients cost about as much as one', () => {
+  const addresses = (net: number, length: number): string[] =>
+    Array.from({ length }, (_, k) => `10.${net}.${k >> 8}.${k & 255}`);
+  const block = entryOf({ target: { ips: addresses(2, 2000), direction: 'ingress' } });
+  const limit = entryOf({ action: 'rate_limit', target: { cidrs: ['10.1.0.0/16'] } });
+  const hits = new Map(addresses(1, 200).map((address) => [address, 1]));
+  const usWith = (limits: number): number => {
+    const effects = policyEffects();
+    effects.note(NOTHING_OBSERVED, 0);
+    effects.put(block, 0);
+    for (let k = 0; k < limits; k++) effects.put({ ...limit, id: `limit-${k}` }, 0);
+    const before = process.threadCpuUsage();
+    effects.observe({ ...NOTHING_OBSERVED, hits }, 1000);
+    const { user, system } = process.threadCpuUsage(before);
+    return user + system;
+  };
+  // The kernel may count in ticks, so a short run can seem to take no time.
+  const oneUs = Math.max(10_000, usWith(1));
+  expect(usWith(40)).toBeLessThan(5 * oneUs);
+});
