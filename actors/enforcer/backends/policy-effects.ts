@@ -172,6 +172,11 @@ export const policyEffects = (memory: ClientMemory = NO_MEMORY) => {
     keep: (ids: ReadonlySet<string>): void => {
       for (const id of policies.keys()) if (!ids.has(id)) policies.delete(id);
     },
+    /** Forgets every client that is not among these, so that it is new when it returns. */
+    keepClients: (clients: Contents): void => {
+      clientSince = new Map([...clientSince].filter(([key]) => clients.has(key)));
+      memory.keep(clientSince);
+    },
     note: growth.note,
     /** Our rules are gone, so the traffic of the limits is unknown until they have been back for a while. */
     interrupt: (): void => {

@@ -120,6 +120,8 @@ const rewrite = async (site: Site): Outcome => {
   // If somebody removed our rules, counters go on from the last values that were read.
   site.packets = before.value?.packets ?? site.packets;
   site.observed = before.value?.observed ?? site.observed;
+  // After a reboot, a client may be back before an inspection has missed it.
+  site.effects.keepClients(site.observed.clients);
   const atMs = now();
   // A packet that passes one limit on a victim meets no other, so the harshest comes first.
   const sets = wanted.everything(atMs).sort((a, b) => perS(a) - perS(b));

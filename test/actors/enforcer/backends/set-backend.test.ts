@@ -3,7 +3,11 @@ import { expect, test, vi } from 'vitest';
 import { type Backend, NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
 import type { Driver } from '#actors/enforcer/backends/driver.ts';
 import { ipsetLayout } from '#actors/enforcer/backends/iptables/layout.ts';
-import { KNOWN_BEFORE_MS, NOTHING_OBSERVED } from '#actors/enforcer/backends/policy-effects.ts';
+import {
+  type ClientsSince,
+  KNOWN_BEFORE_MS,
+  NOTHING_OBSERVED,
+} from '#actors/enforcer/backends/policy-effects.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { setBackend } from '#actors/enforcer/backends/set-backend.ts';
 import type { Contents, SetChange, SetSpec } from '#actors/enforcer/backends/set-elements.ts';
@@ -255,8 +259,12 @@ const countingKernel = async ({ keepsCounters }: { readonly keepsCounters: boole
     ...entryOf({ action: 'rate_limit', target, ttlMs: 86_400_000 }),
     committedMs: clock.nowMs + KNOWN_BEFORE_MS,
   };
+  let stored: ClientsSince = new Map();
+  const keep = (clients: ClientsSince): void => {
+    stored = clients;
+  };
   const start = async (): Promise<Backend> => {
-    const backend = setBackend(driver, () => clock.nowMs);
+    const backend = setBackend(driver, () => clock.nowMs, [], { recall: () => stored, keep });
     await backend.restore([limit], clock.nowMs);
     return backend;
   };
@@ -268,7 +276,7 @@ const countingKernel = async ({ keepsCounters }: { readonly keepsCounters: boole
     (await reconcile(backend, [limit], () => clock.nowMs)).effects.get(limit.id);
   const backend = await start();
   await effectIn(backend);
-  return { clock, backend, start, pass, effectIn };
+  return { clock, kernel, backend, start, pass, effectIn };
 };
 
 test.each([false, true])(
@@ -303,3 +311,19 @@ test('the time of the brake, in which nothing is counted, does not make a flood 
   pass(30, 300);
   expect(await effectIn(backend)).toMatchObject({ strangersPerS: 300, knownPackets: 9600 });
 });
+
+test.each([
+  { hasRules: true, knownPackets: 9000 },
+  { hasRules: false, knownPackets: 0 },
+])(
+  'a client is old after a restart only if the firewall has kept it: %o',
+  async ({ hasRules, knownPackets }) => {
+    const { kernel, start, pass, effectIn } = await countingKernel({ keepsCounters: true });
+    pass(60, 0);
+    kernel.hasRules = hasRules;
+    // The client is back before the first inspection.
+    const restarted = await start();
+    pass(30, 300);
+    expect(await effectIn(restarted)).toMatchObject({ knownPackets });
+  },
+);
