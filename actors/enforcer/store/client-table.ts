@@ -1,5 +1,5 @@
 /** The table of known clients in the agent's store. The kernel keeps their addresses over a restart, but not since when it has had them. */
-import { DiskRefusal } from '#native/disk.ts';
+import { DiskRefusal, sqliteCode } from '#native/disk.ts';
 import type { Store } from '#native/store.ts';
 import type { ClientMemory, ClientsSince } from '../backends/policy-effects.ts';
 
@@ -26,8 +26,8 @@ export const clientRows = (store: Store): ClientMemory => {
         });
         stored = clients;
       } catch (fault) {
-        // A full disk must not keep the firewall from being repaired. The next call writes the difference.
-        if (!(fault instanceof DiskRefusal)) throw fault;
+        // A full or failing disk must not keep the firewall from being repaired. The next call writes the difference.
+        if (!(fault instanceof DiskRefusal) && sqliteCode(fault) === 0) throw fault;
       }
     },
   };

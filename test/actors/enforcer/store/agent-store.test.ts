@@ -159,12 +159,15 @@ test('the clients that were kept last are known after a restart, and no others',
   expect(begin().clients.recall()).toEqual(last);
 });
 
-test('clients that a full disk has refused are written with the next ones', () => {
+test.each([
+  ['a full disk', new DiskFullError('enforcer.sqlite')],
+  ['a failing disk', Object.assign(new Error('disk I/O error'), { errcode: 778 })],
+])('clients that %s has refused are written with the next ones', (_, fault) => {
   begin();
   const store = openStore(file(), { migrations: MIGRATED });
   open.push(store);
   const transaction = vi.fn(store.transaction).mockImplementationOnce(() => {
-    throw new DiskFullError(file());
+    throw fault;
   });
   const rows = clientRows({ ...store, transaction: transaction as typeof store.transaction });
   const clients = new Map([['192.0.2.1', 1]]);
