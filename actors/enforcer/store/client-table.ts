@@ -3,26 +3,29 @@ import { DiskRefusal, sqliteCode } from '#native/disk.ts';
 import type { Store } from '#native/store.ts';
 import type { ClientMemory, ClientsSince } from '../backends/policy-effects.ts';
 
-export const CLIENTS_TABLE = `CREATE TABLE clients (address TEXT PRIMARY KEY, since_ms INTEGER NOT NULL)
-  WITHOUT ROWID;`;
+/** In the order of addresses, the clients that come and go between two inspections would touch nearly every page. */
+export const CLIENTS_TABLE = `CREATE TABLE clients (address TEXT NOT NULL, since_ms INTEGER NOT NULL,
+  PRIMARY KEY (since_ms, address)) WITHOUT ROWID;`;
 
 export const clientRows = (store: Store): ClientMemory => {
   const all = store.statement<[], { address: string; sinceMs: number }>(
     'SELECT address, since_ms AS sinceMs FROM clients',
   );
   const put = store.statement<[string, number]>('INSERT OR REPLACE INTO clients VALUES (?, ?)');
-  const drop = store.statement<[string]>('DELETE FROM clients WHERE address = ?');
+  const drop = store.statement<[string, number]>(
+    'DELETE FROM clients WHERE address = ? AND since_ms = ?',
+  );
   let stored: ClientsSince = new Map(all.all().map(({ address, sinceMs }) => [address, sinceMs]));
   return {
     recall: () => stored,
     keep: (clients) => {
       const fresh = [...clients].filter(([address, sinceMs]) => stored.get(address) !== sinceMs);
-      const gone = [...stored.keys()].filter((address) => !clients.has(address));
+      const gone = [...stored].filter(([address, sinceMs]) => clients.get(address) !== sinceMs);
       if (fresh.length + gone.length === 0) return;
       try {
         store.transaction(() => {
           for (const [address, sinceMs] of fresh) put.run(address, sinceMs);
-          for (const address of gone) drop.run(address);
+          for (const [address, sinceMs] of gone) drop.run(address, sinceMs);
         });
         stored = clients;
       } catch (fault) {

@@ -1,4 +1,5 @@
 /** The agent's disk: no acknowledgement is lost, what has arrived leaves without a wait of its own, what came into force is remembered. */
+import { statSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Ack } from '#actors/enforcer/acks/acks.ts';
@@ -174,6 +175,22 @@ test.each([
   rows.keep(clients);
   rows.keep(clients);
   expect(begin().clients.recall()).toEqual(clients);
+});
+
+test('a few clients that come and go do not rewrite the table of all', () => {
+  const { clients } = begin();
+  const known = (first: number): ReadonlyMap<string, number> =>
+    new Map(
+      Array.from({ length: 8000 }, (_, k) => first + k).map((k) => [
+        `10.${k & 255}.${k >> 8}.1`,
+        k,
+      ]),
+    );
+  const logged = (): number => statSync(`${file()}-wal`).size;
+  clients.keep(known(0));
+  const all = logged();
+  clients.keep(known(100));
+  expect(logged() - all).toBeLessThan(all / 4);
 });
 
 test('when an agent began is known over its restarts', () => {
