@@ -5,6 +5,7 @@ import { formatCidr } from '#proto/ip.ts';
 import { ackApplied, ackFailed, signAcks, type UnsignedAck } from '../acks/acks.ts';
 import { type Applied, type FaultCode, PACKET_COUNTS } from '../backends/backend.ts';
 import type { Reconciled } from '../backends/reconciliation.ts';
+import { RULES_MAY_REMAIN } from '../brake/messages.ts';
 import { heldForHost } from '../guardrails/held-policies.ts';
 import type { HostNetwork } from '../guardrails/protected-addresses.ts';
 import { type Allowance, EARLIER_CHAIN, prohibitionOf } from '../guardrails/verdict.ts';
@@ -225,7 +226,8 @@ export const reconciled = (
   const isOpen = leaving.length > 0 && !found.isEqual;
   if (isOpen || found.outcomes.some((one) => !one.ok)) retrySoon(state, fx);
   if (found.fault !== undefined && state.fault?.reason !== found.fault.reason) {
-    fx.log('error', 'the firewall rules cannot be read or written', { ...found.fault });
+    const effect = state.brake === undefined ? '' : `: ${RULES_MAY_REMAIN}`;
+    fx.log('error', `the firewall rules cannot be read or written${effect}`, { ...found.fault });
   }
   state.fault = found.fault;
   fx.gauge('backend_up', found.fault === undefined ? 1 : 0);

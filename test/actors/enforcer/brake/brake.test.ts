@@ -4,13 +4,17 @@ import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { z } from 'zod';
-import { brakeCommands } from '#actors/enforcer/brake/commands.ts';
+import { NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
+import { brakeCommands, brakeReader } from '#actors/enforcer/brake/commands.ts';
 import { auditFile, engageBrake, readBrake } from '#actors/enforcer/brake/file.ts';
 import { config } from '#actors/enforcer/config.ts';
+import { createCore } from '#actors/enforcer/core.ts';
 import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
-import type { Self } from '#actors/enforcer/state.ts';
-import { writeKeyPair } from '#native/crypto.ts';
+import type { Commands, Self } from '#actors/enforcer/state.ts';
+import { crypto, writeKeyPair } from '#native/crypto.ts';
 import { parseIp } from '#proto/ip.ts';
+import { recorder } from '#runtime/recorder.ts';
+import { portOf } from '#test/kit/chain/executor-host.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Agent, agentIn } from '../../../integration/firewall/agent.ts';
@@ -223,4 +227,25 @@ test('under the brake, a removal is not confirmed while the rules cannot be remo
   expect(agent.acks()).toEqual(['failed kill-switch', 'failed bad-kubeconfig']);
   expect(await viewsOf(agent)).toMatchObject([{ reason: expect.stringMatching(/^not removed/) }]);
   await agent.close();
+});
+
+test.each([
+  ['fails from then on', false],
+  ['was failing before', true],
+])('with a firewall that %s, the log ends by saying that rules may remain', (_, wasFailing) => {
+  const core = createCore(crypto);
+  const state = core.init(config.parse({}));
+  const fx = recorder<Self, Commands>(true);
+  const found = {
+    ...{ missing: [], foreign: 0, outcomes: [], packets: NO_PACKETS, effects: new Map() },
+    ...{ isEqual: false, fault: { code: 'timed-out', reason: 'nft hangs' } as const },
+  };
+  const failed: Self = { kind: 'reconciled', desired: [], found };
+  const why = brakeReader({ killSwitch: true }, portOf<Self>(folder.path, genesis, []))();
+  if (wasFailing) core.step(state, failed, fx, nowMs);
+  core.step(state, { kind: 'brakeChanged', why }, fx, nowMs);
+  core.step(state, failed, fx, nowMs);
+  expect(fx.take().findLast(({ effect }) => effect === 'log')).toMatchObject({
+    text: expect.stringContaining('the brake is engaged, but rules may still be in force'),
+  });
 });
