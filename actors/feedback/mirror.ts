@@ -52,7 +52,13 @@ const queriesOf = (store: Store) => ({
      ORDER BY due.rowid LIMIT ?`,
   ),
   done: store.statement<[string, number]>('DELETE FROM mirror_due WHERE id = ? AND version = ?'),
-  count: store.statement<[], { readonly n: number }>('SELECT count(*) AS n FROM mirror_due'),
+  // Counting a long backlog would read all of it. Rows are only deleted from the first batch, so the later ones have no gaps.
+  count: store.statement<[], { readonly n: number }>(
+    `SELECT coalesce(
+       (SELECT max(rowid) FROM mirror_due) + ${BATCH}
+         - (SELECT rowid FROM mirror_due ORDER BY rowid LIMIT 1 OFFSET ${BATCH - 1}),
+       (SELECT count(*) FROM mirror_due)) AS n`,
+  ),
   mark: store.statement<[], { readonly value: string }>('SELECT value FROM mirror_mark'),
   dropMark: store.statement<[]>('DELETE FROM mirror_mark'),
   setMark: store.statement<[string]>('INSERT OR REPLACE INTO mirror_mark VALUES (1, ?)'),

@@ -12,6 +12,7 @@ import { STORE_FILE } from '#actors/feedback/store.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
+import { readBytes } from '#test/kit/machine/read-bytes.ts';
 import { hasRedis, NEEDS_REDIS, type RedisServer, redisServer } from '#test/kit/servers/redis.ts';
 
 const BEGAN_MS = Date.now() - 600_000;
@@ -278,6 +279,25 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     await makeRoom();
     await server.send('CLIENT', 'KILL', 'TYPE', 'normal');
     await expect.poll(() => count('PUBLISHED')).toBe(1);
+  });
+
+  test('while Redis is down, a save counts the backlog without reading it', async () => {
+    const dataDir = freshFolder();
+    const { put, gauges } = await feedbackOf(
+      { url: `redis://127.0.0.1:${await freePort()}` },
+      dataDir,
+    );
+    const store = new DatabaseSync(join(dataDir, STORE_FILE));
+    // Long ids make a backlog that SQLite cannot cache. The gap is what a batch leaves if its first anomaly changes meanwhile.
+    store.exec(`INSERT INTO mirror_due WITH RECURSIVE n (k) AS
+        (SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < 10000) SELECT printf('%0400d', k), 1 FROM n;
+      DELETE FROM mirror_due WHERE rowid BETWEEN 2 AND 500`);
+    store.close();
+    put(anomaly('a', 'PUBLISHED'));
+    const before = readBytes();
+    put(anomaly('a', 'PUBLISHED'), anomaly('b', 'PUBLISHED'));
+    expect(readBytes() - before).toBeLessThan(1_000_000);
+    expect(gauges.redis_due).toBe(9503);
   });
 
   test('a new retention holds for what Redis already has, whether longer or shorter', async () => {
