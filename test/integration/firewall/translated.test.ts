@@ -9,15 +9,15 @@ import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { entryOf, KINDS } from './backends.ts';
 
 const HOST = { 4: '10.77.0.254', 6: 'fd77::fe' } as const;
-const [SERVED, PUBLISHED, REDIRECTED] = [8080, 80, 81];
+const [SERVED, PUBLISHED, REDIRECTED, NTP] = [8080, 80, 81, 123];
 const [SENT, BUDGET, MEASURED_S] = [8, 3, 10];
-const [STRANGER, KNOWN, EXEMPT, OTHER] = [1, 2, 3, 4];
+const [STRANGER, KNOWN, EXEMPT, OTHER, TIME_SERVER] = [1, 2, 3, 4, 5];
 const { has, needs, backend: backendIn, shown } = KINDS[0]!;
 
 const THEIRS = `table inet theirs {
   chain translate {
     type nat hook prerouting priority dstnat
-    th dport ${PUBLISHED} meta l4proto { tcp, udp } dnat ip to ${VICTIM[4]}:${SERVED}
+    th dport { ${PUBLISHED}, ${NTP} } meta l4proto { tcp, udp } dnat ip to ${VICTIM[4]}:${SERVED}
     udp dport ${PUBLISHED} dnat ip6 to [${VICTIM[6]}]:${SERVED}
     udp dport ${REDIRECTED} redirect to :${SERVED}
   }
@@ -52,7 +52,7 @@ describe.skipIf(!has)(`with nftables, on a published address ${needs}`, () => {
     await backend.inspect(beganMs);
   };
   const send = (sender = STRANGER, family: 4 | 6 = 4, port = PUBLISHED): Promise<number> => {
-    const receiver = port === PUBLISHED ? world.victim : world.gateway!;
+    const receiver = port === REDIRECTED ? world.gateway! : world.victim;
     const flow = { from: attackers(family, sender), to: HOST[family], port };
     return arrivals(world.attacker, receiver, { ...flow, arrivesAt: SERVED }, SENT);
   };
@@ -111,6 +111,14 @@ describe.skipIf(!has)(`with nftables, on a published address ${needs}`, () => {
     await enforce(limit);
     expect([await send(KNOWN), await send(EXEMPT)]).toEqual([SENT, SENT]);
     expect(await seenBy(limit)).toEqual([0]);
+  });
+
+  test('a server may talk to its own port, although that is translated to another', async () => {
+    const fromNtp = `ip saddr ${attackers(4, TIME_SERVER)} udp sport set ${NTP}`;
+    const chain = `chain out { type filter hook output priority 0; ${fromNtp}; }`;
+    world.attacker.exec('nft', `table inet ntp { ${chain}; }`);
+    await enforce(limitOf(HOSTS, 2 * SENT));
+    expect([await send(TIME_SERVER, 4, NTP), await send(TIME_SERVER)]).toEqual([SENT, 0]);
   });
 
   test('an egress limit is one budget for all senders', async () => {

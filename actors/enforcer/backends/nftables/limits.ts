@@ -43,10 +43,16 @@ const meterRules = (set: SetSpec, { name, field }: Meter, chain: string, end: st
   ];
 };
 
-/** Stops unsolicited responses. Packets between two reflector ports pass, because servers of one service may talk that way. */
-const unaskedAnswers = (chain: string, end: string): string => {
+/**
+ * Stops unsolicited responses. Packets between two reflector ports pass, because servers of one service may talk that way, even if the
+ * host translates the port. An invalid packet has no connection whose original port could be read.
+ */
+const unaskedAnswers = (chain: string, end: string): readonly string[] => {
   const ports = `{ ${REFLECTOR_PORTS.join(', ')} }`;
-  return `add rule ${OURS} ${chain} udp sport ${ports} udp dport != ${ports} ct state new,invalid ${end}`;
+  const answers = `add rule ${OURS} ${chain} udp sport ${ports} udp dport != ${ports}`;
+  // Each port is compared by itself, because nft 1.0.6 lists a set of original ports in a form that it cannot load again.
+  const wasOther = REFLECTOR_PORTS.map((port) => `ct original proto-dst != ${port}`).join(' ');
+  return [`${answers} ct state new ${wasOther} ${end}`, `${answers} ct state invalid ${end}`];
 };
 
 /** `exempt` is the set of addresses that bypass a limit on a victim and do not count as part of the attack. */
@@ -81,7 +87,7 @@ export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly 
     ...ownRules(`${name}_own`, matchOf(set, 'saddr'), source),
     `add chain ${OURS} ${name}_victim`,
     `add rule ${OURS} ${name}_victim ${forDestination}`,
-    unaskedAnswers(`${name}_victim`, end),
+    ...unaskedAnswers(`${name}_victim`, end),
     ...meterRules(set, { name: `m_${name}_victim`, field: source }, `${name}_victim`, end),
     ...destinationMatchesOf(set).flatMap((match) => {
       const toVictim = `add rule ${OURS} in_${stage} ${match}`;
