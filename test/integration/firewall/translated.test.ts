@@ -121,6 +121,13 @@ describe.skipIf(!has)(`with nftables, on a published address ${needs}`, () => {
     expect([await send(TIME_SERVER, 4, NTP), await send(TIME_SERVER)]).toEqual([SENT, 0]);
   });
 
+  test('a packet that is not translated is looked up once for each of its addresses', async () => {
+    await enforce(limitOf({ ips: [HOST[4]], ports: [PUBLISHED] }));
+    const rules = world.gateway!.exec('nft', 'list chain inet cybermesh in_limit').split('\n');
+    const lookups = rules.filter((rule) => rule.includes('@in4_limit'));
+    expect(lookups.filter((rule) => !rule.trim().startsWith('ct status dnat'))).toHaveLength(2);
+  });
+
   test('an egress limit is one budget for all senders', async () => {
     const limit = limitOf({ ...HOSTS, direction: 'egress' }, SENT + 1);
     await enforce(limit);

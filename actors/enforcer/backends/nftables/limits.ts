@@ -55,6 +55,16 @@ const unaskedAnswers = (chain: string, end: string): readonly string[] => {
   return [`${answers} ct state new ${wasOther} ${end}`, `${answers} ct state invalid ${end}`];
 };
 
+/** Only exempt senders enter this chain, so that the packets of all others are not looked up twice in each set. */
+const exemptRules = (set: SetSpec, exempt: SetSpec): readonly string[] => {
+  const chain = `exempt${set.family}`;
+  return [
+    `add chain ${OURS} ${chain}`,
+    `add rule ${OURS} in_limit ${matchOf(exempt, 'saddr')} jump ${chain}`,
+    ...destinationMatchesOf(set).map((match) => `add rule ${OURS} ${chain} ${match} accept`),
+  ];
+};
+
 /** `exempt` is the set of addresses that bypass a limit on a victim and do not count as part of the attack. */
 export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[] => {
   const { direction, effect, family } = set;
@@ -89,14 +99,10 @@ export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly 
     `add rule ${OURS} ${name}_victim ${forDestination}`,
     ...unaskedAnswers(`${name}_victim`, end),
     ...meterRules(set, { name: `m_${name}_victim`, field: source }, `${name}_victim`, end),
-    ...destinationMatchesOf(set).flatMap((match) => {
-      const toVictim = `add rule ${OURS} in_${stage} ${match}`;
-      return [
-        ...(exempt === undefined || effect.dryRun
-          ? []
-          : [`${toVictim} ${matchOf(exempt, 'saddr')} accept`]),
-        `${toVictim} ${isStranger}${others} ${enter} ${name}_victim`,
-      ];
-    }),
+    ...(exempt === undefined || effect.dryRun ? [] : exemptRules(set, exempt)),
+    ...destinationMatchesOf(set).map(
+      (match) =>
+        `add rule ${OURS} in_${stage} ${match} ${isStranger}${others} ${enter} ${name}_victim`,
+    ),
   ];
 };

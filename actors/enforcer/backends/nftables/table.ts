@@ -65,8 +65,9 @@ export const translatedMatchOf = (set: SetSpec): string => {
   const protocols =
     protocol ?? (details.includes(PORT) ? `{ ${[...WITH_PORTS].join(', ')} }` : undefined);
   const original = [originalField(family), ...details.map((one) => one.original)].join(' . ');
-  const match = `${IS_TRANSLATED} ${keyOf(set, 'daddr')} != @${name} ${original} @${name}`;
-  return protocols === undefined ? match : `meta l4proto ${protocols} ${match}`;
+  const match = `${keyOf(set, 'daddr')} != @${name} ${original} @${name}`;
+  // The test for a translation comes first, because it is the cheapest and most packets fail it.
+  return `${IS_TRANSLATED} ${protocols === undefined ? '' : `meta l4proto ${protocols} `}${match}`;
 };
 
 /** The matches for all packets that are sent to the set. */
