@@ -60,6 +60,11 @@ const UNANSWERED_MIN = 16;
 type Speech<D = Dimension> = {
   readonly spanMs: readonly number[];
   readonly groups: readonly (readonly D[])[];
+  /**
+   * Entropies whose shift can raise the score. Only a flood has any: it changes the mix of its target's traffic. A source's entropy
+   * rises whenever it talks to a dozen peers, so it would lift a few failures to the score of an attack.
+   */
+  readonly shifts?: readonly D[];
 };
 const SPEAKS: {
   readonly [S in 'source' | 'destination']: { readonly [T in Threat]?: Speech };
@@ -68,6 +73,7 @@ const SPEAKS: {
     ddos: {
       spanMs: [1_000, 10_000],
       groups: [['packets', 'bytes', 'flows', 'distinctPeers', 'unanswered']],
+      shifts: ['entropyPeer', 'entropyLength'],
     },
   },
   source: {
@@ -89,15 +95,14 @@ const named = (name: Dimension) => ({
 type Named = ReturnType<typeof named>;
 
 const speechesOf = (speaks: { readonly [T in Threat]?: Speech }): [Threat, Speech<Named>][] =>
-  (Object.entries(speaks) as [Threat, Speech][]).map(([threat, { spanMs, groups }]) => [
+  (Object.entries(speaks) as [Threat, Speech][]).map(([threat, { spanMs, groups, shifts }]) => [
     threat,
-    { spanMs, groups: groups.map((group) => group.map(named)) },
+    { spanMs, groups: groups.map((group) => group.map(named)), shifts: shifts?.map(named) ?? [] },
   ]);
 const SPEECHES = {
   destination: speechesOf(SPEAKS.destination),
   source: speechesOf(SPEAKS.source),
 };
-const ENTROPIES = [named('entropyPeer'), named('entropyLength')];
 
 const { get } = WINDOW;
 
@@ -175,7 +180,7 @@ const strengthOf = (
   config: MathConfig,
   baseline: Baseline,
   z: Float64Array,
-  groups: Speech<Named>['groups'],
+  { groups, shifts = [] }: Speech<Named>,
 ): Strength => {
   const strength: Strength = { multiple: Number.POSITIVE_INFINITY, reasons: [] };
   for (const group of groups) {
@@ -186,7 +191,7 @@ const strengthOf = (
     }
     strength.multiple = Math.min(strength.multiple, part.multiple);
   }
-  for (const { at, shift } of ENTROPIES) {
+  for (const { at, shift } of shifts) {
     // A shift in entropy counts only if a volume has also reached its limit.
     if (strength.multiple >= 1) {
       weigh(strength, shift, Math.abs(z[at] ?? 0), config.deviationsLimit);
@@ -300,7 +305,7 @@ const judgeWindow = (
     const support = baseline.samples / (baseline.samples + HALF_SUPPORT_SAMPLES);
     for (const [threat, speech] of SPEECHES[side]) {
       if (!speech.spanMs.includes(spanMs)) continue;
-      const strength = strengthOf(config, baseline, z, speech.groups);
+      const strength = strengthOf(config, baseline, z, speech);
       if (strength.multiple >= 1) far = true;
       // With the shared baseline, the engine abstains unless the window reaches a limit.
       if (ripe || strength.multiple >= 1) {
