@@ -47,8 +47,12 @@ export type Judgement = {
 const HALF_SUPPORT_SAMPLES = 30;
 /** Spans that have a baseline; the 60 s windows move too slowly for one. */
 const SPANS_MAX_MS = 10_000;
-/** Cumulative sums are capped at this multiple of their limit, so that they fall soon after the cause has gone. */
-const SUM_LIMITS_MAX = 5;
+/**
+ * Cumulative sums are capped at this multiple of their limit, so that they fall soon after the cause has gone. Any lasting rise reaches
+ * the cap, however small it is, and a single failure stays in ten windows of a source. So the cap of a source scores 0.75: that flags
+ * it, but an incident needs more failures than the limit of a rule.
+ */
+const SUM_LIMITS_MAX = { destination: 5, source: 2 } as const;
 /** A window in which most packets are unanswered is not learned. */
 const UNANSWERED_SHARE_MAX = 0.5;
 const UNANSWERED_MIN = 16;
@@ -301,7 +305,7 @@ const judgeWindow = (
   let far = false;
   if (baseline !== undefined) {
     const z = deviations(baseline, values, scratch.z);
-    if (ripe) accumulate(own, z, SUM_LIMITS_MAX * config.sumLimit);
+    if (ripe) accumulate(own, z, SUM_LIMITS_MAX[side] * config.sumLimit);
     const support = baseline.samples / (baseline.samples + HALF_SUPPORT_SAMPLES);
     for (const [threat, speech] of SPEECHES[side]) {
       if (!speech.spanMs.includes(spanMs)) continue;

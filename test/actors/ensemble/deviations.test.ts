@@ -34,3 +34,26 @@ const incidentsOf = async (habit: Habit, working: readonly number[], variant = 1
 test('a new host that calls a dozen peers, most of which are gone, is no scanner', async () => {
   expect(await incidentsOf(lostPeers, [OTHER_DESK, OTHER_DESK + 1], 5)).toEqual([]);
 });
+
+test('a host with a baseline of its own does not become a scanner by going on with such calls', async () => {
+  expect(await incidentsOf(lostPeers, [DESK], 9)).toEqual([]);
+});
+
+/** A different wrong password every `everyS` seconds. */
+const wrongPasswords =
+  (count: number, everyS: number): Habit =>
+  (scene, atUs) => {
+    const ends = { client: scene.inside(DESK), server: scene.outside(), port: 80 };
+    for (let i = 0; i < count; i += 1) {
+      const line = talk(scene, { ...ends, atUs: atUs + i * everyS * 1e6 });
+      const request = `GET /admin HTTP/1.1\r\nHost: a\r\nAuthorization: Basic ${btoa(`anna:word${i}`)}\r\n\r\n`;
+      line.open();
+      line.say('client', request.length, request);
+      line.say('server', 600, 'HTTP/1.1 401 Unauthorized');
+      line.close('client');
+    }
+  };
+
+test('a busy host whose user mistypes a password twice is not reported', async () => {
+  expect(await incidentsOf(wrongPasswords(2, 1), [DESK])).toEqual([]);
+});
