@@ -30,6 +30,8 @@ export type Baseline = {
   lastMs: number;
   /** The capture time at which learning was suspended; -1 while the baseline is learning. */
   frozenSinceMs: number;
+  /** The failed logins in the source's newest window of 60 s that had any. */
+  refusedInMinute: number;
 };
 
 export const newBaseline = (): Baseline => ({
@@ -40,6 +42,7 @@ export const newBaseline = (): Baseline => ({
   firstMs: -1,
   lastMs: 0,
   frozenSinceMs: -1,
+  refusedInMinute: 0,
 });
 
 /** The minimum standard deviation: a factor of 1.35 for counts, and 0.3 bits for entropies. */

@@ -56,6 +56,11 @@ const SUM_LIMITS_MAX = { destination: 5, source: 2 } as const;
 /** A window in which most packets are unanswered is not learned. */
 const UNANSWERED_SHARE_MAX = 0.5;
 const UNANSWERED_MIN = 16;
+/**
+ * People mistype a password this often within ten seconds and within a minute. Most baselines have no failed login at all, so even that
+ * is far from them. It scores no more than 0.5, which neither makes an incident nor vetoes one.
+ */
+const MISTYPED_MAX = { inRow: 3, inMinute: 6 } as const;
 
 /**
  * The dimensions whose rise indicates a threat. At least one in each group must rise, and the weakest group sets the score. A scan,
@@ -271,6 +276,17 @@ const settle = (
   learn(baseline, values, config.warmUpSamples);
 };
 
+const noteMinute = (memory: Memory, view: DataView, row: number): void => {
+  const refused = get.authSessions(view, row);
+  if (refused === 0) return;
+  const key = keyAt(`s${SPANS_MAX_MS}`)(view, row * WINDOW.size + WINDOW.offset.address);
+  const own = peek(memory.hosts, key);
+  if (own !== undefined) own.refusedInMinute = refused;
+};
+
+const mayBeMistyped = (own: Baseline, view: DataView, row: number): boolean =>
+  get.authSessions(view, row) <= MISTYPED_MAX.inRow && own.refusedInMinute <= MISTYPED_MAX.inMinute;
+
 const judgeWindow = (
   config: MathConfig,
   memory: Memory,
@@ -285,6 +301,7 @@ const judgeWindow = (
   if (side === 'network') return;
   if (spanMs > SPANS_MAX_MS) {
     if (side !== 'source') return;
+    noteMinute(memory, view, row);
     for (const outcome of slowOutcomesOf(view, row)) accuse(judgement, subject, outcome);
     return;
   }
@@ -310,6 +327,9 @@ const judgeWindow = (
     for (const [threat, speech] of SPEECHES[side]) {
       if (!speech.spanMs.includes(spanMs)) continue;
       const strength = strengthOf(config, baseline, z, speech);
+      if (threat === 'brute_force' && mayBeMistyped(own, view, row)) {
+        strength.multiple = Math.min(1, strength.multiple);
+      }
       if (strength.multiple >= 1) far = true;
       // With the shared baseline, the engine abstains unless the window reaches a limit.
       if (ripe || strength.multiple >= 1) {

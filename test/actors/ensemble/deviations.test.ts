@@ -57,3 +57,8 @@ const wrongPasswords =
 test('a busy host whose user mistypes a password twice is not reported', async () => {
   expect(await incidentsOf(wrongPasswords(2, 1), [DESK])).toEqual([]);
 });
+
+test('three wrong passwords in a row are no incident, but who goes on at that pace is dropped', async () => {
+  expect(await incidentsOf(wrongPasswords(3, 4), [DESK])).toEqual([]);
+  expect(await incidentsOf(wrongPasswords(12, 4), [DESK])).toEqual([['brute_force', 'drop']]);
+});
