@@ -202,7 +202,9 @@ test(
   WITH_BROWSER,
   async () => {
     const page = await newPage();
-    await withAgent(page, (agent) => ({ ...agent, byStatus: { applied: 1, held: 1 } }));
+    await withAgent(page, (agent) => ({
+      enforcement: { ...agent, byStatus: { applied: 1, held: 1 } },
+    }));
     const [newer, older] = [policyAt(0, Date.now()), policyAt(1, Date.now())];
     const held = { ...older, enforcement: { ...older.enforcement, status: 'held' } };
     const next = '/policies?active=true&before=1';
