@@ -49,23 +49,15 @@ const isWished = ({ services, segment }: Windows): boolean => {
   return areAcquainted(services, pair(sourceHash, destinationHash), ASKED_FOR_FILE, second);
 };
 
-/** Whether either table of services has the entry. */
-const isInServices = (
-  { services, ownServices, segment }: Windows,
+/** Whether `services` or `own` has the entry. `services` has those between sites, and whatever an earlier version saved. */
+export const isKept = (
+  { services, segment }: Windows,
+  own: Acquaintances,
   ends: number,
   what: number,
 ): boolean =>
   areAcquainted(services, ends, what, segment.second) ||
-  areAcquainted(ownServices, ends, what, segment.second);
-
-/** Whether a call or a login is remembered. `services` has the external calls, and whatever an earlier version saved. */
-export const isInCalls = (
-  { services, ownCalls, segment }: Windows,
-  ends: number,
-  what: number,
-): boolean =>
-  areAcquainted(services, ends, what, segment.second) ||
-  areAcquainted(ownCalls, ends, what, segment.second);
+  areAcquainted(own, ends, what, segment.second);
 
 /** Adds an entry to `services`, and also to `own` if the hosts of the current packet or flow are at one site. */
 const keep = (
@@ -84,7 +76,7 @@ const keep = (
 const isAnswerAgain = (windows: Windows): boolean => {
   const { sourceHash, destinationHash, sourcePort, protocol } = windows.segment;
   if (protocol !== UDP) return false;
-  return isInServices(windows, pair(destinationHash, sourceHash), mix(sourcePort));
+  return isKept(windows, windows.ownServices, pair(destinationHash, sourceHash), mix(sourcePort));
 };
 
 const HOPS_MAX = 31;
@@ -119,8 +111,9 @@ const endsOf = ({ segment }: Windows, turn: Turn, peerHash: number): number =>
 
 /** Whether the service has answered this client within the last hour. */
 export const isServed = (windows: Windows, turn: Turn, peerHash: number, port: number): boolean =>
-  isInServices(
+  isKept(
     windows,
+    windows.ownServices,
     endsOf(windows, turn, peerHash),
     hashOfPort(windows.segment.protocol, port),
   );
@@ -159,7 +152,7 @@ export const noteUnprovenCall = (windows: Windows, view: DataView, turn: Turn): 
 
 /** Whether the client has connected to the server within the last hour. */
 export const hasCalled = (windows: Windows, client: number, server: number): boolean =>
-  isInCalls(windows, pair(client, server), ANY_PORT);
+  isKept(windows, windows.ownCalls, pair(client, server), ANY_PORT);
 
 /**
  * Whether the hosts of the current packet or flow have had a connection within the last hour. Browsing soon replaces all of

@@ -2,7 +2,7 @@
 import { SPEECH } from '#proto/flow-batch.ts';
 import { acquaint, isOneHouse, RETRY_WEIGHT } from './acquaintances.ts';
 import { C, plus } from './counters.ts';
-import { isInCalls } from './failures.ts';
+import { isKept } from './failures.ts';
 import { FTP, haveTransferred } from './ftp-transfers.ts';
 import { type Host, isNewRefusal } from './host.ts';
 import { isProxy } from './shared-address.ts';
@@ -141,7 +141,7 @@ export const noteWork = (
 
 const isRemembered = (windows: Windows, what: number): boolean => {
   const { sourceHash, destinationHash } = windows.segment;
-  return isInCalls(windows, pairOfEquals(sourceHash, destinationHash), what);
+  return isKept(windows, windows.ownCalls, pairOfEquals(sourceHash, destinationHash), what);
 };
 
 /** The weight of a login that a proxy has forwarded. Its users together mistype as often as one machine guesses. */
