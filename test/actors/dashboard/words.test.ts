@@ -58,6 +58,8 @@ test('an attack is told with what was done about it, and nobody calls watching b
   expect(said({ attacks, enforcement: agent({ backend: 'noop' }) })).toMatch(/Nothing is blocked/);
   const brake = { code: 'panic', said: 'a lockout', by: 'ann', sinceMs: null, untilMs: null };
   expect(said({ attacks, enforcement: agent({ brake }) })).toMatch(/the brake is on/);
+  const failing = agent({ brake, fault: 'the API server does not answer' });
+  expect(said({ attacks, enforcement: failing })).toMatch(/rules may still be in force/);
   expect(said({ attacks, enforcement: null })).toMatch(/not known/);
 });
 

@@ -82,7 +82,7 @@ const AgentCard = ({ agent, knownPackets }: { agent: Agent; knownPackets?: numbe
           {text}
         </p>
       ))}
-      <Brake brake={agent.brake} />
+      <Brake brake={agent.brake} fault={agent.fault} />
     </section>
   );
 };

@@ -1,7 +1,7 @@
 /** The emergency brake of this node's agents: pull it, see who did, release it. */
 import type { Agent } from '../node/answers.ts';
 import { span } from '../words/format.ts';
-import { pullerOf } from '../words/now.ts';
+import { pullerOf, RULES_MAY_REMAIN } from '../words/now.ts';
 import { Moment, useNow } from './moment.tsx';
 import { Order } from './order.tsx';
 
@@ -16,21 +16,30 @@ const Pull = () => (
   />
 );
 
-const Pulled = ({ brake }: { brake: NonNullable<Agent['brake']> }) => {
+const Pulled = ({
+  brake,
+  isCleared,
+}: {
+  brake: NonNullable<Agent['brake']>;
+  isCleared: boolean;
+}) => {
   const nowMs = useNow();
   const { code, said, sinceMs, untilMs } = brake;
   if (code === 'kill-switch') {
     return (
       <p>
-        <b className="bad">Nothing is enforced:</b> <code>killSwitch</code> is set in the topology.
-        Remove it there and restart the node.
+        <b className="bad">{isCleared ? 'Nothing is enforced:' : RULES_MAY_REMAIN}</b>{' '}
+        <code>killSwitch</code> is set in the topology. Remove it there and restart the node.
       </p>
     );
   }
   return (
     <>
       <p>
-        <b className="bad">The brake is on, so nothing is enforced.</b> {said}
+        <b className="bad">
+          {isCleared ? 'The brake is on, so nothing is enforced.' : RULES_MAY_REMAIN}
+        </b>{' '}
+        {said}
       </p>
       <p className="soft">
         Pulled by {pullerOf(brake)}
@@ -62,5 +71,5 @@ const Pulled = ({ brake }: { brake: NonNullable<Agent['brake']> }) => {
   );
 };
 
-export const Brake = ({ brake }: Pick<Agent, 'brake'>) =>
-  brake === null ? <Pull /> : <Pulled brake={brake} />;
+export const Brake = ({ brake, fault }: Pick<Agent, 'brake' | 'fault'>) =>
+  brake === null ? <Pull /> : <Pulled brake={brake} isCleared={fault === null} />;

@@ -27,6 +27,9 @@ export type Brake = {
 /** Who engaged the brake and from where, without the request id, which is meant for the audit log. */
 export const pullerOf = ({ by }: Brake): string => by.replace(/, request \S+$/, '');
 
+/** Said instead of "nothing is enforced" while the agent cannot change its firewall. */
+export const RULES_MAY_REMAIN = 'The brake is on, but rules may still be in force.';
+
 export type Enforcement = {
   readonly backend: string;
   /** The share of committed policies that are in force, 0..1. */
@@ -87,8 +90,10 @@ const answersTo = (current: readonly Attack[], agent: Enforcement | null): reado
   const answered = current.filter(({ state }) => state === 'enforced').length;
   const isUnknown = agent === null || current.some(({ state }) => state === 'unknown');
   if (isUnknown) return [{ text: 'Whether it is blocked is not known to this node.', to }];
-  if (agent.brake !== null)
-    return [{ text: 'Nothing is blocked: the brake is on.', to, tone: 'bad' }];
+  if (agent.brake !== null) {
+    const text = agent.fault === null ? 'Nothing is blocked: the brake is on.' : RULES_MAY_REMAIN;
+    return [{ text, to, tone: 'bad' }];
+  }
   if (agent.backend === 'noop') {
     const text = 'Nothing is blocked: the firewall agent of this node only watches.';
     return [{ text, to, tone: 'warn' }];

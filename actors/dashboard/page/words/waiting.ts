@@ -49,7 +49,11 @@ const ofAgent = (agent: Agent): readonly Waiting[] => {
   const found: Waiting[] = [];
   if (brake !== null) {
     const why = brake.said === '' ? '' : `: ${brake.said}`;
-    const text = `Nothing that was agreed on is enforced${why}`;
+    const effect =
+      fault === null
+        ? 'Nothing that was agreed on is enforced'
+        : 'Nothing should be enforced, but rules may remain';
+    const text = `${effect}${why}`;
     found.push({
       key: 'brake',
       title: 'The emergency brake is on.',
