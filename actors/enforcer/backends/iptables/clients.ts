@@ -6,7 +6,7 @@
 import type { Family } from '../firewall-rules.ts';
 import { ADDRESSES_MAX } from '../policy-effects.ts';
 import { TALKER_MS } from '../regulars.ts';
-import type { Element } from '../set-elements.ts';
+import type { Element, SetSpec } from '../set-elements.ts';
 import { SET_PREFIX } from './layout.ts';
 
 export const FAMILIES: readonly Family[] = [4, 6];
@@ -39,6 +39,10 @@ export const createClientSets = (): readonly string[] =>
 export const isClient = (family: Family): string => `-m set --match-set ${clientsOf(family)} src`;
 export const isStranger = (family: Family): string =>
   `-m set ! --match-set ${clientsOf(family)} src`;
+
+/** Continues a match so that it skips the senders in `exempt`, if there is such a set. */
+export const unlessExempt = (exempt: SetSpec | undefined): string =>
+  exempt === undefined ? '' : ` -m set ! --match-set ${exempt.name} src`;
 
 /**
  * Counts a packet for one of its addresses. The kernel counts when it looks an address up. Only an address that is not

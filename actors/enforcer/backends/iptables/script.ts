@@ -12,6 +12,7 @@ import {
   learningRule,
   strangersOf,
   talkerRule,
+  unlessExempt,
 } from './clients.ts';
 import { idleS, type Meter, meterOf } from './set-scripts.ts';
 import { proxyRules } from './syn-proxy.ts';
@@ -100,8 +101,7 @@ const ownRules = (set: SetSpec): readonly string[] => {
 const victimRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[] => {
   const { direction, effect, family } = set;
   if (effect.action !== 'rate_limit' || direction !== 'in') return [];
-  const others = exempt === undefined ? '' : ` -m set ! --match-set ${exempt.name} src`;
-  const victim = `${isStranger(family)} ${matchOf(set, 'dst')}${others}`;
+  const victim = `${isStranger(family)} ${matchOf(set, 'dst')}${unlessExempt(exempt)}`;
   const unasked =
     `-m conntrack --ctstate NEW,INVALID -m multiport --sports ${REFLECTOR_PORTS}` +
     ` -m multiport ! --dports ${REFLECTOR_PORTS}`;

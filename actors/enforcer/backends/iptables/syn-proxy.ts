@@ -12,7 +12,7 @@
 import type { Family } from '../firewall-rules.ts';
 import { type ProxyOptions, SEGMENT_BYTES } from '../proxy-options.ts';
 import { exemptSetOf, type SetSpec } from '../set-elements.ts';
-import { countFor, isStranger, strangersOf } from './clients.ts';
+import { countFor, isStranger, strangersOf, unlessExempt } from './clients.ts';
 
 const IS_SYN = '-p tcp --tcp-flags FIN,SYN,RST,ACK SYN';
 const IS_ACK = '-p tcp --tcp-flags SYN,RST,ACK ACK';
@@ -43,8 +43,7 @@ export const proxyRules = (
   if (proxied.length === 0) return [];
   // ACKs from known clients are matched too: another connection may have made the client known since its SYN was answered.
   const packets = answersSyns ? [IS_ACK, `${IS_SYN} ${isStranger(family)}`] : [IS_ACK];
-  const exempt = exemptSetOf(sets, family);
-  const others = exempt === undefined ? '' : ` -m set ! --match-set ${exempt.name} src`;
+  const others = unlessExempt(exemptSetOf(sets, family));
   return [
     // The proxy cannot carry a connection whose destination is translated, or one that is not tracked.
     `-A ${chain} -m conntrack --ctstate DNAT,UNTRACKED -j RETURN`,

@@ -8,7 +8,7 @@
 import type { Direction, Family } from '../firewall-rules.ts';
 import { ADDRESSES_MAX } from '../policy-effects.ts';
 import { CLIENT_MS, TALKER_MS } from '../regulars.ts';
-import type { Element } from '../set-elements.ts';
+import type { Element, SetSpec } from '../set-elements.ts';
 import {
   addressField,
   addressType,
@@ -36,6 +36,12 @@ export const clientSets = (): readonly string[] =>
       );
     }),
   );
+
+/** Matches senders that are neither known clients nor in `exempt`, if that set is given. */
+export const isStranger = (family: Family, exempt?: SetSpec): string => {
+  const sets = exempt === undefined ? [clientsOf(family)] : [clientsOf(family), exempt.name];
+  return sets.map((name) => `${addressField(family, 'saddr')} != @${name}`).join(' ');
+};
 
 /** Counts a packet for the limited address, which is on this side of it. */
 export const countStranger = (family: Family, side: 'saddr' | 'daddr'): string =>

@@ -6,7 +6,7 @@
  */
 import { rateOf } from '../firewall-rules.ts';
 import type { SetSpec } from '../set-elements.ts';
-import { clientsOf, countingChainOf, countStranger, endingOf } from './clients.ts';
+import { countingChainOf, countStranger, endingOf, isStranger } from './clients.ts';
 import {
   addressField,
   addressType,
@@ -89,8 +89,6 @@ export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly 
       ...ownRules(`${name}_translated`, translatedMatchOf(set), originalField(family)),
     ];
   }
-  const isStranger = `${source} != @${clientsOf(family)}`;
-  const others = exempt === undefined ? '' : ` ${source} != @${exempt.name}`;
   // With `goto`, a packet that passes meets no other limit on a victim, but on a gateway it still meets the outbound limits.
   const enter = effect.dryRun ? 'jump' : 'goto';
   return [
@@ -102,7 +100,7 @@ export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly 
     ...(exempt === undefined || effect.dryRun ? [] : exemptRules(set, exempt)),
     ...destinationMatchesOf(set).map(
       (match) =>
-        `add rule ${OURS} in_${stage} ${match} ${isStranger}${others} ${enter} ${name}_victim`,
+        `add rule ${OURS} in_${stage} ${match} ${isStranger(family, exempt)} ${enter} ${name}_victim`,
     ),
   ];
 };

@@ -13,8 +13,8 @@ import { type FailsafePorts, portList } from '../../guardrails/failsafe-ports.ts
 import type { Family } from '../firewall-rules.ts';
 import { type ProxyOptions, SEGMENT_BYTES } from '../proxy-options.ts';
 import { exemptSetOf, type SetSpec } from '../set-elements.ts';
-import { clientsOf, countStranger } from './clients.ts';
-import { addressField, matchOf, OURS } from './table.ts';
+import { countStranger, isStranger } from './clients.ts';
+import { matchOf, OURS } from './table.ts';
 
 export const PROXY_CHAIN = 'proxy';
 /** The late chain runs after foreign filter chains, including the table `security`, which has priority 150 in iptables-nft. */
@@ -67,13 +67,9 @@ export const proxyRules = (
     ...proxied.flatMap((set) => {
       const { family } = set;
       const proxy = `${matchOf(set, 'daddr')} ${statement(family, options)}`;
-      const isStranger = `${addressField(family, 'saddr')} != @${clientsOf(family)}`;
-      const exempt = exemptSetOf(sets, family);
-      const others =
-        exempt === undefined ? '' : ` ${addressField(family, 'saddr')} != @${exempt.name}`;
-      const isAttack = `${matchOf(set, 'daddr')} ${isStranger}${others}`;
+      const isAttack = `${matchOf(set, 'daddr')} ${isStranger(family, exemptSetOf(sets, family))}`;
       return [
-        `${late} ct state new ${IS_SYN} ${isStranger} ${proxy}`,
+        `${late} ct state new ${IS_SYN} ${isStranger(family)} ${proxy}`,
         // The proxy drops an ACK without a cookie before it meets the limit, which would then seem idle during a flood of them.
         `${early} ct state new,invalid ${IS_ACK} ${isAttack} ${countStranger(family, 'daddr')}`,
         // Another connection may have made the client known since its SYN was answered.
