@@ -24,22 +24,15 @@ export const backendOf = async (
     timeoutMs: Math.min(config.firewallTimeoutMs, TIMEOUT_MS_MAX),
     now,
   };
+  const firewall = { ...options, exempt, memory };
   const { backend } = config;
   switch (backend) {
     case 'noop':
       return (await import('./noop.ts')).noopBackend();
     case 'nftables':
-      return (await import('./nftables/backend.ts')).nftablesBackend({
-        ...options,
-        exempt,
-        memory,
-      });
+      return (await import('./nftables/backend.ts')).nftablesBackend(firewall);
     case 'iptables':
-      return (await import('./iptables/backend.ts')).iptablesBackend({
-        ...options,
-        exempt,
-        memory,
-      });
+      return (await import('./iptables/backend.ts')).iptablesBackend(firewall);
     case 'kubernetes':
       return (await import('./kubernetes/backend.ts')).kubernetesBackend({
         ...config.kubernetes,
