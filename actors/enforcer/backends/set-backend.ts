@@ -102,7 +102,7 @@ const verifyAll = (
 const perS = ({ set: { effect } }: SetChange): number =>
   effect.packets / Math.max(1, effect.windowS);
 
-/** Reads the firewall. Every reading goes into the effects, because the next write may reset the counters. */
+/** Reads the firewall between two inspections. The reading goes into the effects too, because the next write may reset the counters. */
 const read = async ({ driver, effects }: Site, atMs: number): ReturnType<Driver['read']> => {
   const listing = await driver.read(atMs);
   if (!listing.ok) return listing;
@@ -270,10 +270,11 @@ const remember = async (
 
 const census = async (site: Site, atMs: number): Promise<Result<Inspection, Fault>> => {
   forgetExpired(site, atMs);
-  const listing = await read(site, atMs);
+  const listing = await site.driver.read(atMs);
   if (!listing.ok) return listing;
   const found = listing.value;
-  if (found !== undefined) {
+  if (found === undefined) site.effects.interrupt();
+  else {
     site.packets = found.packets;
     site.observed = found.observed;
     site.effects.observe(found.observed, atMs);
