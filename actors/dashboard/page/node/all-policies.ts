@@ -7,7 +7,7 @@ import { useLive } from './live.ts';
 import { AGAIN_MS, isPassing, usePolicies } from './queries.ts';
 
 const FIRST = '/policies?limit=200';
-export const ACTIVE = '/policies?active=true&limit=200';
+const ACTIVE = '/policies?active=true&limit=200';
 /** An outdated list waits this long for each of its pages before it is loaded again, so a long one costs the node no more. */
 const PAGE_MS = 2000;
 
@@ -15,7 +15,7 @@ const PAGE_MS = 2000;
  * The pages from `path` on that have been asked for. They are loaded again after policies have begun, ended or changed their status,
  * or `counts` has changed.
  */
-export const usePolicyPages = (path: string, enabled: boolean, counts?: object) => {
+const usePolicyPages = (path: string, enabled: boolean, counts?: object) => {
   const first = usePolicies().data;
   const byStatus = useLive().overview?.enforcement?.byStatus;
   const seen = JSON.stringify([first?.activeInState, first?.policies[0]?.id, byStatus, counts]);
@@ -61,7 +61,7 @@ const merged = (
 };
 
 /** The loaded policies at `nowMs`, the node's time. No counter changes when a policy expires, so expiry is applied here. */
-export const useMerged = (
+const useMerged = (
   first: PolicyPage | undefined,
   pages: readonly PolicyPage[] | undefined,
   nowMs: number,
@@ -81,12 +81,19 @@ export const useMerged = (
   );
 };
 
+/** The newest policies, and if `wantsOlder` is set, the older active ones that have been loaded. `useFurtherPages` loads more of those. */
+export const useWithOlder = (wantsOlder: boolean, nowMs: number) => {
+  const first = usePolicies().data;
+  const hasOlder = wantsOlder && first !== undefined && first.next !== null;
+  const older = usePolicyPages(ACTIVE, hasOlder);
+  const pages = hasOlder ? older.data?.pages : undefined;
+  return { first, hasOlder, older, pages, policies: useMerged(first, pages, nowMs) };
+};
+
 /** The newest `wanted` policies that the agent holds back. Older pages are loaded only while some are missing. */
 export const useHeld = (wanted: number, nowMs: number): readonly Policy[] => {
-  const first = usePolicies().data;
-  const hasOlder = wanted > 0 && first !== undefined && first.next !== null;
-  const older = usePolicyPages(ACTIVE, hasOlder);
-  const held = useMerged(first, hasOlder ? older.data?.pages : undefined, nowMs).filter(
+  const { hasOlder, older, policies } = useWithOlder(wanted > 0, nowMs);
+  const held = policies.filter(
     ({ active, enforcement }) => active && enforcement?.status === 'held',
   );
   useFurtherPages(older, hasOlder && held.length < wanted);

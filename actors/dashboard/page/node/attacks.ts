@@ -1,19 +1,14 @@
 /** Attacks with the policies against them. Older policies are loaded only while an attack is not answered by the newer ones. */
 import { useMemo } from 'react';
 import { type Attack, attacksOf, type Reported } from '../words/attacks.ts';
-import { ACTIVE, useFurtherPages, useMerged, usePolicyPages } from './all-policies.ts';
+import { useFurtherPages, useWithOlder } from './all-policies.ts';
 import { useLive } from './live.ts';
-import { usePolicies } from './queries.ts';
 
 export const useAttacks = (
   reported: readonly Reported[] | undefined,
   nowMs: number,
 ): readonly Attack[] | undefined => {
-  const first = usePolicies().data;
-  const hasOlder = first !== undefined && first.next !== null;
-  const older = usePolicyPages(ACTIVE, hasOlder);
-  const pages = hasOlder ? older.data?.pages : undefined;
-  const policies = useMerged(first, pages, nowMs);
+  const { first, hasOlder, older, pages, policies } = useWithOlder(true, nowMs);
   const { enforcement, stalled = [] } = useLive().overview ?? {};
   // An agent that does not answer is missing from the overview too.
   const hasAgent = enforcement !== null || stalled.includes('enforcement');
