@@ -1,7 +1,7 @@
 /** Reads, filters and replays the dead letters of the bus (`ai.dlq.v1`). */
 import { crypto } from '#native/crypto.ts';
 import { hex } from '#proto/bytes.ts';
-import { DLQ_HEADERS, TOPICS } from '#proto/wire/topics.ts';
+import { DLQ_HEADERS, TOPICS, TRUNCATED_HEADER } from '#proto/wire/topics.ts';
 import { type Bus, LOOKING_GROUP, type Publish, type PublishOutcome } from '#runtime/bus/driver.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 
@@ -152,7 +152,7 @@ export type Replayed = {
 };
 
 /** Whether the letter was too large for the bus, and was stored without the bytes that a replay needs. */
-export const isTruncated = ({ headers }: DeadLetter): boolean => 'truncated' in headers;
+export const isTruncated = ({ headers }: DeadLetter): boolean => TRUNCATED_HEADER in headers;
 
 /** This is far below the size that a driver accepts in one call. */
 const REPLAY_BYTES = 4 << 20;

@@ -3,6 +3,7 @@
  * dead letter.
  */
 import { EMPTY } from '#proto/bytes.ts';
+import { TRUNCATED_HEADER } from '#proto/wire/topics.ts';
 import { answered, type Publisher, publish, publishAgain } from '#runtime/bus/publisher.ts';
 import { finish } from './admission.ts';
 import type { Fx, Post, Self, State } from './state.ts';
@@ -23,7 +24,7 @@ export const published = (
   if (outcome === 'too-large' && record.settles !== null && record.value.length > 0) {
     // With its headers the dead letter became too long for the bus. They name the position of the
     // original record.
-    const headers = { ...record.headers, truncated: 'true' };
+    const headers = { ...record.headers, [TRUNCATED_HEADER]: 'true' };
     return publish(from, { ...record, value: EMPTY, headers }, fx);
   }
   if (outcome !== 'published')
