@@ -68,7 +68,8 @@ const SHARED_BITS = ((): Int32Array => {
 /** Covers a TCP header with its checksum and timestamps, or a UDP header and the counters at the start of its payload. */
 const UPPER_BYTES = 32;
 
-const stir = (hash: number, word: number): number =>
+/** Adds a word to a hash. If two lists differ in one word, so do their hashes. */
+export const stir = (hash: number, word: number): number =>
   Math.imul((hash ^ (hash >>> 15)) + word, 0x85ebca6b);
 
 const hashOfHeaders = (frame: Frame, headers: Headers, records: DataView, row: number): number => {

@@ -2,8 +2,8 @@
  * Recognises an sFlow datagram that arrives again, as over two relays. Its samples cannot show that, because a flood consists of
  * equal packets. The sequence number cannot either, because switches may have the same agent address, and restart.
  */
+import { stir } from '../capture/duplicates.ts';
 import type { Agent } from './agents.ts';
-import { mixed } from './sflow.ts';
 
 /** A datagram is remembered for one or two periods. A period ends after this time, or after this many datagrams. */
 const PERIOD_US = 2e6;
@@ -18,7 +18,7 @@ const fingerprintOf = (datagram: DataView): number => {
   const step = 4 * (1 + (byteLength >> 7));
   let hash = byteLength;
   for (let at = 0; at + 4 <= byteLength; at += at < HEAD_BYTES ? 4 : step) {
-    hash = mixed(hash, datagram.getInt32(at, true));
+    hash = stir(hash, datagram.getInt32(at, true));
   }
   return hash >>> 0;
 };

@@ -5,6 +5,7 @@
 import { PACKET, recordsOf } from '#proto/flow-batch.ts';
 import { formatIp } from '#proto/ip.ts';
 import { newTunnels, readDatagram } from '../capture/datagram.ts';
+import { stir } from '../capture/duplicates.ts';
 import { newFrame } from '../capture/framing.ts';
 import { datagramOffset } from '../capture/link.ts';
 import { trustIn } from '../capture/tunnel.ts';
@@ -20,10 +21,6 @@ export type Datagram = {
 };
 
 const ADDRESS_BYTES: { readonly [type: number]: number } = { 0: 0, 1: 4, 2: 16 };
-
-/** Adds a word to a hash. If two lists differ in one word, so do their hashes. */
-export const mixed = (hash: number, word: number): number =>
-  Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) ^ word;
 
 /** The address of the switch that has sent a datagram with a whole head. */
 export const agentAddress = (view: DataView): string => {
@@ -43,7 +40,7 @@ export const datagramOf = (view: DataView): Datagram | undefined => {
   // Sub-agent, sequence, uptime, number of samples.
   if (view.byteLength < at + 16) return undefined;
   let agent = 0;
-  for (let word = 8; word < at; word += 4) agent = mixed(agent, view.getInt32(word, false));
+  for (let word = 8; word < at; word += 4) agent = stir(agent, view.getInt32(word, false));
   return {
     agent,
     subAgent: view.getUint32(at, false),
