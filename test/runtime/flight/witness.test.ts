@@ -29,18 +29,19 @@ const witness = (dataDir: string) => {
   return { told, ...openWitness(node, 7, (_path, one) => told.push(one)) };
 };
 
-test('a log line may have a bigint among its fields, as the value of an i64 is', async () => {
+const reportAfter = async (said: Pick<Said, 'text' | 'fields'>): Promise<CrashReport> => {
   mkdirSync(made.path, { recursive: true });
   const one = witness(made.path);
-  const fields = { cents: 2n ** 60n, parts: [1n] };
-  one.log({ path: crash.path, level: 'info', text: 'paid', fields, atMs: 1 });
+  one.log({ path: crash.path, level: 'info', atMs: 1, ...said });
   one.crashed(crash, undefined, 1000);
   await one.settled();
   const [file] = readdirSync(crashFolder(made.path));
-  const text = readFileSync(path.join(crashFolder(made.path), file!), 'utf8');
-  expect((JSON.parse(text) as CrashReport).log).toMatchObject([
-    { text: 'paid {"cents":"1152921504606846976","parts":["1"]}' },
-  ]);
+  return parseReport(readFileSync(path.join(crashFolder(made.path), file!), 'utf8'));
+};
+
+test('a log line may have a bigint among its fields, as the value of an i64 is', async () => {
+  const { log } = await reportAfter({ text: 'paid', fields: { cents: 2n ** 60n, parts: [1n] } });
+  expect(log).toMatchObject([{ text: 'paid {"cents":"1152921504606846976","parts":["1"]}' }]);
 });
 
 test('a report holds what its actor had said before, and nothing of others or of later', async () => {
@@ -144,16 +145,6 @@ test('a crash while no file can be opened costs its report, and not the node', a
   expect(one.told).toMatchObject([{ level: 'error', text: expect.stringContaining('EMFILE') }]);
   expect(one.missed()).toBe(1);
 });
-
-const reportAfter = async (said: Pick<Said, 'text' | 'fields'>): Promise<CrashReport> => {
-  mkdirSync(made.path, { recursive: true });
-  const one = witness(made.path);
-  one.log({ path: crash.path, level: 'info', atMs: 1, ...said });
-  one.crashed(crash, undefined, 1000);
-  await one.settled();
-  const [file] = readdirSync(crashFolder(made.path));
-  return parseReport(readFileSync(path.join(crashFolder(made.path), file!), 'utf8'));
-};
 
 test('a logged order whose items refer back to it is written once', async () => {
   const order = { items: [] as object[] };
