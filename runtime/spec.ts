@@ -5,7 +5,7 @@
  */
 import type { Backoff } from '#supervisors/backoff.ts';
 import type { AutoShutdown } from '#supervisors/tree.ts';
-import type { Durable, KafkaOptions, Keeping } from './durable/keeping.ts';
+import type { Brokers, Durable, Keeping } from './durable/keeping.ts';
 import type { RecordIntervention } from './intervention.ts';
 import type { NodeSettings } from './system-view.ts';
 
@@ -189,7 +189,7 @@ export type SystemSpec = {
   /** Set where the tree has stand-ins for actors of other nodes. */
   readonly nodes?: Nodes;
   /** The brokers of durable mailboxes that have a topic. */
-  readonly kafka?: KafkaOptions | undefined;
+  readonly kafka?: Brokers | undefined;
   readonly node: NodeSettings;
   readonly lanes?: LaneSettings;
   readonly slabs?: SlabSettings;

@@ -1,4 +1,5 @@
 /** The settings of a durable mailbox. Every actor's thread reads this file, so it has hardly more than types. */
+import type { SaslSettings, TlsSettings } from '../bus/kafka/access.ts';
 import type { KafkaSettings, NewTopics } from '../bus/kafka/settings.ts';
 
 /** The name of the actors that implement durable mailboxes (keepers). A program's own actors cannot have this name. */
@@ -9,6 +10,17 @@ export type KafkaOptions = Pick<KafkaSettings, 'brokers'> &
   Partial<Pick<KafkaSettings, 'clientId' | 'tls' | 'sasl'>> & {
     readonly create?: Partial<NewTopics> | undefined;
   };
+
+/**
+ * The brokers as a mailbox gets them. A topology names the files of its credentials, and the mailbox's thread reads them for each
+ * connection. Their contents would reach that thread as a copy, which no renewal changes.
+ */
+export type Brokers = KafkaOptions & {
+  readonly credentials?: {
+    readonly tls: TlsSettings | undefined;
+    readonly sasl: SaslSettings | undefined;
+  };
+};
 
 /** The `durable` option of a child spec. */
 export type Durable = {
@@ -27,5 +39,5 @@ export type Keeping = Durable & {
   readonly isHere: boolean;
   /** The name of this node. It is set if other nodes write to the same topic. */
   readonly writer?: string | undefined;
-  readonly kafka?: KafkaOptions | undefined;
+  readonly kafka?: Brokers | undefined;
 };

@@ -1,11 +1,11 @@
 /** Adds a keeper actor to the supervision tree for each durable mailbox. The keeper starts before the mailbox's owner. */
 import type { ActorSpec, ChildSpec, PoolRouting, SupervisorSpec } from '../spec.ts';
 import { joinPath } from '../system/directory.ts';
-import { type KafkaOptions, KEEPER } from './keeping.ts';
+import { type Brokers, KEEPER } from './keeping.ts';
 
 const GROUP = 'mailboxes';
 
-type Node = { readonly me: string; readonly kafka: KafkaOptions | undefined };
+type Node = { readonly me: string; readonly kafka: Brokers | undefined };
 type Found = {
   readonly path: string;
   readonly spec: ActorSpec;

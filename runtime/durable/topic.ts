@@ -11,12 +11,13 @@ import { unreachable } from '#proto/result.ts';
 import type { IoPort } from '../actor.ts';
 import { blob, f64, list, str, struct } from '../actor.ts';
 import type { Driver, FetchOutcome } from '../bus/driver.ts';
+import { saslOf, tlsOf } from '../bus/kafka/credentials.ts';
 import type { NewTopics } from '../bus/kafka/settings.ts';
 import { BEGINNING } from '../bus/protocol.ts';
 import { type BusRecord, firstOffsets } from '../bus/record.ts';
 import type { Self } from './core.ts';
 import type { Desk, Sent } from './io.ts';
-import type { KafkaOptions } from './keeping.ts';
+import type { Brokers, KafkaOptions } from './keeping.ts';
 import type { Letter } from './letter.ts';
 import type { Arrived } from './store.ts';
 
@@ -85,7 +86,7 @@ export const newTopicOf = (kafka: KafkaOptions): NewTopics | undefined => {
 
 const connect = async (
   topic: string,
-  kafka: KafkaOptions,
+  { credentials, ...kafka }: Brokers,
   port: IoPort<Self>,
   appended: () => void,
 ): Promise<Driver> => {
@@ -100,6 +101,10 @@ const connect = async (
   return openKafka({
     ...{ clientId: 'cybermesh', tls: undefined, sasl: undefined, groupPrefix: '' },
     ...kafka,
+    ...(credentials && {
+      tls: tlsOf('bus', credentials.tls),
+      sasl: saslOf('bus', credentials.sasl, process.env),
+    }),
     create: newTopicOf(kafka),
     ...{
       topics: [topic],
@@ -291,7 +296,7 @@ const readAll = async (
 /** `desk` is given only on the receiver's node, which is the node that reads the topic. */
 export const openTopic = async (
   topic: string,
-  kafka: KafkaOptions,
+  kafka: Brokers,
   port: IoPort<Self>,
   desk: Desk | undefined,
 ) => {

@@ -1,7 +1,7 @@
 /** Finds the Kafka brokers for durable mailboxes, which use the same brokers as the topology's bus. */
 import type { SaslSettings, TlsSettings } from '#runtime/bus/kafka/access.ts';
 import { saslOf, tlsOf } from '#runtime/bus/kafka/credentials.ts';
-import type { KafkaOptions } from '#runtime/durable/keeping.ts';
+import type { Brokers, KafkaOptions } from '#runtime/durable/keeping.ts';
 import type { CheckedLine } from './topology.ts';
 
 /** The broker settings of the actor `bus`. */
@@ -26,15 +26,17 @@ const hasTopic = (checked: CheckedLine): boolean => {
 export const hasBrokers = (root: CheckedLine): boolean => busesIn(root).length > 0;
 
 /** Returns undefined if no mailbox needs brokers. Throws an Error that names an unreadable certificate or password. */
-export const brokersOf = (root: CheckedLine): KafkaOptions | undefined => {
+export const brokersOf = (root: CheckedLine): Brokers | undefined => {
   const [bus] = hasTopic(root) ? busesIn(root) : [];
   if (bus === undefined) return undefined;
   const { brokers, clientId, create, tls, sasl } = bus;
+  // They are read here only to fail before anything starts.
+  tlsOf('bus', tls);
+  saslOf('bus', sasl, process.env);
   return {
     brokers,
     ...(clientId === undefined ? {} : { clientId }),
     ...(create === undefined ? {} : { create }),
-    tls: tlsOf('bus', tls),
-    sasl: saslOf('bus', sasl, process.env),
+    credentials: { tls, sasl },
   };
 };

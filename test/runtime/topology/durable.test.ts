@@ -1,7 +1,9 @@
 /** Durable mailboxes and restart decisions as a topology file says them. */
+import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { checkMachine } from '#runtime/cli/launch.ts';
+import { openTopic } from '#runtime/durable/topic.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
 import { type System, startSystem } from '#runtime/system.ts';
 import { loadText } from '#runtime/topology/load.ts';
@@ -82,6 +84,20 @@ test('a password that this machine lacks is named before anything starts', async
   expect(await check('durable: { topic: letters }')).toMatchObject({
     error: { at: { line: 3 }, message: expect.stringContaining('NOBODY_SETS_THIS is empty') },
   });
+});
+
+test('the thread of a mailbox reads the files of the credentials itself, so it sees them change', async () => {
+  const pem = path.join(made.path, 'client.pem');
+  mkdirSync(made.path, { recursive: true });
+  writeFileSync(pem, 'at the start');
+  const tls = `, tls: { cert: ${pem}, key: ${pem} }`;
+  const spec = await specOf(bus + receiver('durable: { topic: letters }'), kafka(tls));
+  const inThread = structuredClone(spec.kafka!);
+  writeFileSync(pem, 'ENCRYPTED');
+  const log = vi.fn();
+  const post = await openTopic('letters', inThread, { now: Date.now, log } as never, undefined);
+  await post.close();
+  expect(log.mock.calls[0]![1]).toContain('the key is encrypted');
 });
 
 test('a decider is a module beside the file, for a group and for a pool', async () => {
