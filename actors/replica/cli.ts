@@ -1,6 +1,7 @@
 /** `keygen`, `genesis`, `verify` and `cluster`; and what `start` prepares for a validator. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { crypto, readPrivateKey, writeKeyPair } from '#native/crypto.ts';
+import { syncFolderOf } from '#native/disk.ts';
 import { hex } from '#proto/bytes.ts';
 import { provenPolicy, verifyCommitProof } from '#proto/commit-proof.ts';
 import {
@@ -149,7 +150,8 @@ Prints the configuration hash (SHA-256) that every node pins as genesis.sha256.`
     });
     if (!made.ok) return failure(io, made.error);
     try {
-      writeFileSync(out, encodeGenesis(made.value), { flag: 'wx' });
+      writeFileSync(out, encodeGenesis(made.value), { flag: 'wx', flush: true });
+      syncFolderOf(out);
     } catch (error) {
       return failure(io, `${out} is not written: ${textOf(error)}`);
     }

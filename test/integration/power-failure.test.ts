@@ -8,7 +8,10 @@ import { changeAccounts } from '#actors/api/accounts/file.ts';
 import { heldIn, hold } from '#actors/audit/held.ts';
 import { signedLine } from '#actors/audit/signed-line.ts';
 import { layNewDatabase, pgliteVersion } from '#actors/persistence/new-database.ts';
+import { commands } from '#actors/replica/cli.ts';
 import { crypto, keyPairFromSeed } from '#native/crypto.ts';
+import { hex } from '#proto/bytes.ts';
+import type { CliIo } from '#runtime/cli/command.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
 import { sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
 import {
@@ -72,6 +75,18 @@ describe.skipIf(!canFailDisk)(`after a power failure ${NEEDS_LOOP_DISK}`, () => 
     const change = (folder: string) => changeAccounts(path.join(folder, 'accounts'), (now) => now);
     change(disk.path);
     expect(() => disk.afterPowerFailure(change)).not.toThrow();
+  });
+
+  test('a genesis whose hash has been printed is whole', async () => {
+    const disk = diskOf(4);
+    const fileIn = (folder: string): string => path.join(folder, 'genesis.json');
+    const validator = `v1=${hex(keyPairFromSeed(new Uint8Array(32)).publicKey)}`;
+    const args = ['--chain', 'lab', '--validator', validator, '--out', fileIn(disk.path)];
+    const io: Partial<CliIo> = { out: () => undefined };
+    expect(await commands.genesis!.run(args, io as CliIo)).toBe(0);
+    commitJournal(disk);
+    const read = (folder: string): string => readFileSync(fileIn(folder), 'utf8');
+    expect(disk.afterPowerFailure(read)).toBe(read(disk.path));
   });
 
   test("the head of another node's audit log is still held, because the bus does not deliver it again", () => {
