@@ -1,6 +1,7 @@
 /** Checks the files, passwords and topic names in the bus's settings before the start. No broker is contacted. */
 import { accessSync, constants } from 'node:fs';
 import { AUDIT_TOPIC, TOPICS } from '#proto/wire/topics.ts';
+import { TOPIC_NAME } from '#runtime/bus/kafka/access.ts';
 import { didYouMean } from '#runtime/topology/nearest.ts';
 import {
   actorsOf,
@@ -34,12 +35,18 @@ const ofNames = ({ topics }: BusConfig): Finding[] => {
   });
 };
 
-const ofKafka = ({ tls, sasl }: KafkaConfig): Finding[] => {
+const misnamed = (name: string): string | undefined =>
+  TOPIC_NAME.test(name)
+    ? undefined
+    : `Kafka cannot have a topic ${JSON.stringify(name)}: use letters, digits and ._-, at most 249`;
+
+const ofKafka = ({ tls, sasl, topics }: KafkaConfig): Finding[] => {
   const lacksPassword =
     sasl !== undefined &&
     sasl.passwordFile === undefined &&
     (process.env[sasl.passwordEnv] ?? '') === '';
   return [
+    ...Object.entries(topics).map(([topic, name]): Finding => [`topics.${topic}`, misnamed(name)]),
     ['tls.ca', unreadable(tls?.ca)],
     ['tls.cert', unreadable(tls?.cert)],
     ['tls.key', unreadable(tls?.key)],

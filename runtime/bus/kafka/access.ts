@@ -10,6 +10,9 @@ export const brokers = z
   .min(1)
   .describe('Bootstrap brokers, as host:port or [IPv6 address]:port');
 
+/** What brokers accept as the name of a topic. */
+export const TOPIC_NAME = /^[\w.-]{1,249}$/;
+
 export const tls = z
   .strictObject({
     ca: file('PEM file of the authority that signed the certificates of the brokers'),

@@ -50,6 +50,14 @@ test('every topic is handed to Kafka by its name on the broker', () => {
   expect(settings.create).toBeUndefined();
 });
 
+test('a name that Kafka cannot give a topic is refused by the check, and stays allowed on the embedded bus', async () => {
+  const topics = { [TOPICS.dlq]: 'staging/dlq' };
+  expect(await problems({ driver: 'kafka', brokers: ['b:9092'], topics })).toEqual([
+    expect.stringMatching(/topics\.ai\.dlq\.v1: .*"staging\/dlq".*letters, digits and \._-/),
+  ]);
+  expect(await problems({ driver: 'embedded', topics })).toEqual([]);
+});
+
 test('a password comes from a file or a variable, and an empty one is refused by name', () => {
   const file = path.join(folder.path, 'password');
   writeFileSync(file, 'from-file\n');
