@@ -13,6 +13,7 @@ import { type BusConfig, config } from './config.ts';
 import {
   type DeadLetter,
   isTruncated,
+  marked,
   oncePerMessage,
   type Replayed,
   readLetters,
@@ -173,8 +174,10 @@ const act = async (io: CliIo, bus: Bus, settings: BusConfig, request: Request): 
       const { partition, offset } = letter;
       return { letter, outcome: { outcome: 'ok', partition, offset } };
     });
-    const results = dryRun ? dry : await replay(bus, names, chosen);
-    return replayed(io, [...results, ...lost], dryRun);
+    const results = dryRun
+      ? [...dry, ...lost]
+      : [...(await replay(bus, names, chosen)), ...(await marked(bus, names, lost))];
+    return replayed(io, results, dryRun);
   }
   return EXIT.ok;
 };

@@ -25,8 +25,9 @@ export type DeadLetter = {
 export const REPLAYED_HEADER = 'replayed-from';
 
 /**
- * This header identifies a replay marker in the dead-letter topic, and holds the `partition:offset` of the replayed record. A marker
- * covers all dead letters with the same origin. It has their key, so it follows them in their partition and outlives them.
+ * This header identifies a replay marker in the dead-letter topic, and holds the `partition:offset` of the replayed record, or
+ * `truncated` if there was nothing to replay. A marker covers all dead letters with the same origin. It has their key, so it
+ * follows them in their partition and outlives them.
  */
 const DONE_HEADER = 'replayed-as';
 /** The SHA-256 of the replayed bytes. A marker of an older release lacks it, and covers every message from its position. */
@@ -194,35 +195,35 @@ const messageOf = (letter: DeadLetter, names: (topic: string) => string): Publis
   headers: { ...letter.headers, [REPLAYED_HEADER]: letter.id },
 });
 
-/** Builds the marker that shows later readers of the dead-letter topic that a message has been replayed. */
-const noteOf = ({ letter, outcome }: Replayed, names: (topic: string) => string): Publish[] => {
-  if (outcome.outcome !== 'ok') return [];
-  return [
-    {
-      topic: names(TOPICS.dlq),
-      key: letter.key,
-      value: new Uint8Array(0),
-      headers: {
-        [DLQ_HEADERS.topic]: letter.topic,
-        [DLQ_HEADERS.partition]: String(letter.partition),
-        [DLQ_HEADERS.offset]: String(letter.offset),
-        [DONE_HEADER]: `${outcome.partition}:${outcome.offset}`,
-        [DONE_HASH_HEADER]: hashOf(letter),
-      },
-    },
-  ];
-};
+/** A truncated letter is settled too. No replay can ever succeed for it, so it would fail every later one. */
+const isSettled = ({ outcome }: Replayed): boolean =>
+  outcome.outcome === 'ok' || outcome.outcome === 'truncated';
 
-/** Writes the markers of the messages that were replayed, and notes in the results which ones the bus did not take. */
-const marked = async (
+/** Builds the marker that shows later readers of the dead-letter topic that a message has been replayed. */
+const noteOf = ({ letter, outcome }: Replayed, names: (topic: string) => string): Publish => ({
+  topic: names(TOPICS.dlq),
+  key: letter.key,
+  value: new Uint8Array(0),
+  headers: {
+    [DLQ_HEADERS.topic]: letter.topic,
+    [DLQ_HEADERS.partition]: String(letter.partition),
+    [DLQ_HEADERS.offset]: String(letter.offset),
+    [DONE_HEADER]:
+      outcome.outcome === 'ok' ? `${outcome.partition}:${outcome.offset}` : outcome.outcome,
+    [DONE_HASH_HEADER]: hashOf(letter),
+  },
+});
+
+/** Writes the markers of the messages that are settled, and notes in the results which ones the bus did not take. */
+export const marked = async (
   bus: Bus,
   names: (topic: string) => string,
   results: readonly Replayed[],
 ): Promise<readonly Replayed[]> => {
-  const notes = results.flatMap((one) => noteOf(one, names));
+  const notes = results.filter(isSettled).map((one) => noteOf(one, names));
   const outcomes = [...(await published(bus, notes))];
   return results.map((one) => {
-    if (one.outcome.outcome !== 'ok') return one;
+    if (!isSettled(one)) return one;
     const { outcome } = outcomes.shift()!;
     return outcome === 'ok' ? one : { ...one, unmarked: outcome };
   });

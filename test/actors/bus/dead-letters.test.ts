@@ -194,7 +194,7 @@ test('a message at the same offset of a recreated topic is not taken for the ear
   expect((await dlq('list')).out).toMatch(/no dead letters/);
 });
 
-test('a letter that was stored without its bytes is not replayed, and stays in the list', async () => {
+test('a letter that was stored without its bytes is refused once, and then leaves the list', async () => {
   const cut = letter('truncation', 41, '');
   const bus = await open();
   const whole = letter('truncation', 42, 'whole');
@@ -205,7 +205,8 @@ test('a letter that was stored without its bytes is not replayed, and stays in t
   const done = await dlq('replay', '--code', 'truncation');
   expect(done.out).toMatch(/2\/41 +why +truncated\n1 replayed, 1 refused/);
   expect(done.code).toBe(1);
-  expect(lettersOf((await dlq('list', '-o', 'json')).out)).toMatchObject([{ offset: 41 }]);
+  expect(await dlq('replay', '--all')).toMatchObject({ code: 0, out: '0 replayed, 0 refused\n' });
+  expect((await dlq('list')).out).toMatch(/no dead letters/);
 });
 
 test('a replay whose markers the bus does not take says that the letters stay in the list', async () => {
