@@ -4,7 +4,7 @@ import { type JsonObject, parseJsonObject } from '#proto/json.ts';
 import { plain } from '#proto/text.ts';
 import type { AnomalyEvent } from '#proto/wire/anomaly.ts';
 import { raise, settle } from './matters.ts';
-import { bound, type Detection, keep, type State } from './state.ts';
+import { bound, type Detection, drop, keep, type State } from './state.ts';
 
 const DETECTIONS_MAX = 10_000;
 const INCIDENT = 'incident/';
@@ -69,9 +69,22 @@ const tellIncident = (state: State, height: string, detection: Detection, atMs: 
   raise(state, key, { kind: 'incident', severity: worst, text, facts: said, sign }, atMs);
 };
 
+/**
+ * A report on a forgotten detection must not evict one that waits. The reports on that one follow next and would evict another, until
+ * none is left.
+ */
+const makeRoom = (state: State, newest: Detection): void => {
+  const { detections } = state.kept;
+  if (detections.size <= DETECTIONS_MAX) return;
+  if (newest.heardMs > 0) return bound(state, 'detections', DETECTIONS_MAX);
+  for (const [id, { heardMs, isSettled }] of detections) {
+    if (heardMs === 0 || isSettled) return drop(state, 'detections', id);
+  }
+};
+
 const judge = (state: State, id: string, detection: Detection, atMs: number): void => {
   keep(state, 'detections', id, detection);
-  bound(state, 'detections', DETECTIONS_MAX);
+  makeRoom(state, detection);
   if (detection.heardMs === 0 || detection.isSettled) return;
   const needed = believersNeeded(state);
   const heights = detection.committedBy.map((word) => word.split(':', 1)[0]!);

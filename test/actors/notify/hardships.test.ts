@@ -1,5 +1,6 @@
 /** What people are told in spite of lies, floods, restarts and clocks that are set. */
 import { expect, test } from 'vitest';
+import { committed, detected } from '#actors/notify/committee.ts';
 import { raise } from '#actors/notify/matters.ts';
 import { newKept, type State } from '#actors/notify/state.ts';
 import { decodeAnomaly, encodeAnomaly } from '#proto/wire/anomaly.ts';
@@ -180,6 +181,21 @@ test('a quorum that is back after the node was down for days is told', () => {
   after.pass(10_000);
   const ofQuorum = [...before.sent, ...after.sent].filter(({ kind }) => kind === 'no-quorum');
   expect(ofQuorum.map(({ change }) => change)).toEqual(['new', 'over']);
+});
+
+test('after an outage in which more detections have waited than are remembered, the newest are told', () => {
+  const { hear, pass, sent, state } = notifier();
+  const read = decodeAnomaly(detection(3, { source: '203.0.113.10' }).value);
+  if (!read.ok) throw new Error(read.error.detail);
+  const ids = Array.from({ length: 10_010 }, (_, k) => `d${k}`);
+  for (const id of ids) detected(state, { ...read.value, id }, state.latestMs);
+  const last = detection(9);
+  hear('anomalies', last.value);
+  for (const validator of ['v1', 'v2']) committed(state, ids, 7, validator, state.latestMs);
+  hear('commits', commitBy(0, [last.id]), commitBy(1, [last.id]));
+  pass(10_000);
+  expect(sent.map(({ severity }) => severity)).toEqual([9, 3]);
+  expect(state.kept.detections.size).toBe(10_000);
 });
 
 test('of many agents that are back at once, each that was named as silent is named again', () => {
