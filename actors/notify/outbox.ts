@@ -12,6 +12,8 @@ const RETRY_FIRST_MS = 1000;
 const RETRY_LAST_MS = 5 * 60_000;
 /** How often a rejected message is tried, since the receiver may be misconfigured for a while. */
 const REFUSALS_MAX = 5;
+/** The matter of the message that says how many were dropped. */
+const DROPPED = 'dropped';
 
 export const newLine = (): Line => ({ sending: '', isPausing: false, failures: 0, fault: '' });
 
@@ -19,8 +21,10 @@ export const newLine = (): Line => ({ sending: '', isPausing: false, failures: 0
 const waitingFor = ({ kept }: State, channel: Channel): [string, Queued][] =>
   [...kept.queue].filter(([, one]) => one.channel === channel);
 
-const countDropped = (state: State, channel: Channel, fx: Fx): void => {
-  keep(state, 'dropped', channel, (state.kept.dropped.get(channel) ?? 0) + 1);
+/** If the dropped message is itself a count of dropped ones, that count is still owed. */
+const countDropped = (state: State, { channel, notice }: Queued, fx: Fx): void => {
+  const count = notice.matter === DROPPED ? Number(notice.facts.total) : 1;
+  keep(state, 'dropped', channel, (state.kept.dropped.get(channel) ?? 0) + count);
   fx.emit('dropped', 1);
 };
 
@@ -29,11 +33,11 @@ const makeRoom = (state: State, channel: Channel, fx: Fx): void => {
   const waiting = waitingFor(state, channel);
   if (waiting.length <= state.config.queueMax) return;
   const others = waiting.filter(([key]) => key !== state.lines[channel].sending);
-  const [key] = others.reduce((least, one) =>
+  const [key, queued] = others.reduce((least, one) =>
     one[1].notice.severity < least[1].notice.severity ? one : least,
   );
   drop(state, 'queue', key);
-  countDropped(state, channel, fx);
+  countDropped(state, queued, fx);
 };
 
 /** Discards the messages for channels that are no longer configured, which would otherwise wait for ever. */
@@ -90,7 +94,7 @@ const tellDropped = (state: State, channel: Channel, atMs: number): void => {
   drop(state, 'dropped', channel);
   put(state, channel, {
     id: uuidOf(state.crypto.sha256(utf8(`dropped ${channel} ${atMs}`))),
-    ...{ kind: 'left-out', matter: 'dropped', change: 'new', severity: 10, atMs },
+    ...{ kind: 'left-out', matter: DROPPED, change: 'new', severity: 10, atMs },
     text: `${count} messages were dropped while this channel did not take any, the least severe first`,
     facts: { total: count },
   });
@@ -110,7 +114,7 @@ const refused = (state: State, key: string, detail: string, fx: Fx): void => {
   if (queued.refusals < REFUSALS_MAX) return keep(state, 'queue', key, queued);
   const { channel, notice } = queued;
   drop(state, 'queue', key);
-  countDropped(state, channel, fx);
+  countDropped(state, queued, fx);
   fx.log('error', 'a message is discarded, because its receiver rejects it', {
     ...{ channel, text: notice.text, detail },
   });

@@ -136,6 +136,17 @@ test('a message that some of its receivers have is not sent again', () => {
   expect([answers, sent, state.kept.queue.size]).toEqual([[], [], 0]);
 });
 
+test('the count of dropped messages is not lost when its own message is given up', () => {
+  const { commit, pass, sent, answers } = notifier();
+  const refusals = (messages: number) => Array(5 * messages).fill('refused');
+  answers.push(...refusals(2), 'delivered', ...refusals(1));
+  for (const k of [1, 2, 3]) commit(detection(6, { source: `203.0.113.${k}` }));
+  pass(20 * MINUTE_MS);
+  commit(detection(6));
+  pass(MINUTE_MS);
+  expect(sent.at(-1)).toMatchObject({ kind: 'left-out', facts: { total: 2 } });
+});
+
 test('in a backlog no topic is read far ahead of another, so a detection is still known when its commits are read', () => {
   const { state, hearOld, isFetching, fail, pass } = notifier();
   const scan = detection(9);
