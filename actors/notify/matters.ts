@@ -160,15 +160,18 @@ const leaveOut = (minute: Minute, { kind, isOver, severity, text }: Matter): voi
   if (severity > minute.worst.severity) minute.worst = { severity, text };
 };
 
-const isForgotten = (matter: Matter, atMs: number): boolean =>
-  isDone(matter) && atMs - matter.changedMs > FORGET_MS;
+/** An incident is kept for as long as the same attack counts as part of it. */
+const isForgotten = ({ config }: State, matter: Matter, atMs: number): boolean => {
+  const keptMs = matter.kind === 'incident' ? Math.max(FORGET_MS, config.repeatMs) : FORGET_MS;
+  return isDone(matter) && atMs - matter.changedMs > keptMs;
+};
 
 /** Returns the matters that are due, most severe first. It also deletes those that have long been unchanged. */
 const takeDue = (state: State, atMs: number): [string, Matter][] => {
   const due: [string, Matter][] = [];
   for (const [key, matter] of state.kept.matters) {
     if (matter.dueMs > 0 && matter.dueMs <= atMs) due.push([key, matter]);
-    else if (isForgotten(matter, atMs)) drop(state, 'matters', key);
+    else if (isForgotten(state, matter, atMs)) drop(state, 'matters', key);
   }
   if (due.length === 0) return due;
   const isTold = isToldAt(state, atMs);

@@ -67,6 +67,18 @@ test('nor does a clock that was set back while the node was down', () => {
   expect(after.sent).toHaveLength(1);
 });
 
+test('the same attack within repeatMs is one incident, also if that is more than a day', () => {
+  const settings = { repeatMs: 7 * 24 * 60 * MINUTE_MS };
+  const before = notifier(settings);
+  before.commit(detection(6, { packets: 100 }));
+  before.pass(10_000);
+  const after = notifier(settings, before.disk, 2 * 24 * 60 * MINUTE_MS);
+  after.pass(10_000);
+  after.commit(detection(6, { packets: 101 }));
+  after.pass(10_000);
+  expect([before.sent.length, after.sent.length]).toEqual([1, 0]);
+});
+
 test('a validator that claims a detection for many heights has one word, and the others are believed', () => {
   const { hear, commit, pass, sent, state } = notifier();
   const scan = detection(6);
