@@ -68,6 +68,8 @@ type End = {
   bytes: number;
   hash: string;
   handle?: FileHandle;
+  /** Whether a failed write may have left data behind `bytes`. */
+  hasLeftover?: boolean;
 };
 
 type Found = End & Pick<LogFile, 'lastSeq' | 'tornBytes'>;
@@ -120,13 +122,21 @@ const fileFor = async (
   return next;
 };
 
+const takeBack = async (end: End, from: FileHandle): Promise<void> => {
+  end.hasLeftover = true;
+  await from.truncate(end.bytes);
+  end.hasLeftover = false;
+};
+
 const write = async (lines: readonly string[], end: End, into: FileHandle): Promise<void> => {
   const text = Buffer.from(`${lines.join('\n')}\n`);
+  // A disk that fails a write may also fail to take it back.
+  if (end.hasLeftover === true) await takeBack(end, into);
   try {
     await into.appendFile(text);
     await into.datasync();
   } catch (fault) {
-    await into.truncate(end.bytes);
+    await takeBack(end, into);
     throw fault;
   }
   end.bytes += text.length;

@@ -2,8 +2,9 @@
 
 import { generateKeyPairSync } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import path from 'node:path';
-import { afterAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeEach, expect, test, vi } from 'vitest';
 import { config } from '#actors/audit/config.ts';
 import type { Self } from '#actors/audit/core.ts';
 import { entryOf, hashOf } from '#actors/audit/entry.ts';
@@ -71,6 +72,25 @@ test('an entry is acknowledged only if the disk has taken it', async () => {
   expect(readFileSync(path.join(folder, '000000000001.jsonl'), 'utf8')).toContain('"seq":1');
   await adapter.close?.();
   expect(mailbox).toMatchObject([{ kind: 'refused' }, { kind: 'written' }]);
+});
+
+test('an entry is in the log once, though the disk failed both to flush it and to take it back', async ({
+  onTestFinished,
+}) => {
+  const log = await openLog(folder);
+  onTestFinished(() => log.close());
+  await writeEntries(log, 1, 1);
+  const any = await open(folder);
+  const handles: FileHandle = Object.getPrototypeOf(any);
+  await any.close();
+  for (const name of ['datasync', 'truncate'] as const) {
+    const spy = vi.spyOn(handles, name).mockRejectedValueOnce(new Error('EIO: i/o error'));
+    onTestFinished(() => spy.mockRestore());
+  }
+  await expect(writeEntries(log, 2, 1)).rejects.toThrow('EIO');
+  await writeEntries(log, 2, 2);
+  const { lines } = await linesIn(path.join(folder, '000000000001.jsonl'));
+  expect(lines.map((line) => JSON.parse(line).seq)).toEqual([1, 2, 3]);
 });
 
 const begun = () => newIntervention({ who: 'ada', action: 'panic', target: '' }, Date.now());
