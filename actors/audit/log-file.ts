@@ -32,7 +32,7 @@ export const linesIn = async (file: string): Promise<Lines> => {
   return { lines: end === 0 ? [] : text.split('\n'), tornBytes: bytes.length - end };
 };
 
-/** For readers beside a running node. Returns undefined if rotation has deleted the file since it was listed. */
+/** Returns undefined if the file has been deleted since it was listed. */
 export const linesIfKept = async (file: string): Promise<Lines | undefined> => {
   try {
     return await linesIn(file);
@@ -159,8 +159,10 @@ const surplusIn = async (
 ): Promise<Surplus | undefined> => {
   if (segments.length <= filesMax) return undefined;
   const [last, next] = segments.slice(-filesMax - 1);
-  const { lines } = await linesIn(last!.file);
-  return { seq: next!.firstSeq - 1, hash: hashOf(lines.at(-1) ?? '', crypto) };
+  const read = await linesIfKept(last!.file);
+  // Somebody has deleted the file, perhaps to make room. Rotation resumes with the next one.
+  if (read === undefined) return undefined;
+  return { seq: next!.firstSeq - 1, hash: hashOf(read.lines.at(-1) ?? '', crypto) };
 };
 
 export const openLogFile = async (

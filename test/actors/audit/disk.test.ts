@@ -1,7 +1,7 @@
 /** The audit log on a disk that is damaged or refuses, and with several things under way at once. */
 
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeEach, expect, test, vi } from 'vitest';
@@ -161,6 +161,26 @@ test('the file of a command outlasts a read error, and is given up only after a 
   expect(await failing()).toEqual([]);
   nowMs += 60_000;
   expect(await failing()).toMatchObject([{ deed: { action: 'unknown' } }]);
+});
+
+test('entries are acknowledged though somebody has deleted the oldest file to make room', async () => {
+  const mailbox: Self[] = [];
+  const adapter = await adapterOf(mailbox, SMALL);
+  let seq = 0;
+  const write = () =>
+    adapter.commands.write({
+      entries: Array.from({ length: 16 }, () => entryOf(deed(), ++seq, 'n1')),
+    });
+  await write();
+  await write();
+  rmSync(path.join(folder, '000000000001.jsonl'));
+  await write();
+  await write();
+  await adapter.close?.();
+  expect(mailbox.slice(2)).toMatchObject([
+    { kind: 'written', surplus: undefined },
+    { kind: 'written', surplus: { seq: 32 } },
+  ]);
 });
 
 test('entries are written while the oldest file, which is due for deletion, cannot be opened', async () => {
