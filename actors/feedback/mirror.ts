@@ -72,8 +72,12 @@ type Mirror = {
   readonly port: IoPort<Self>;
 };
 
-/** Redis keeps only what is newer than this time. The local store keeps everything. */
-const horizonOf = ({ port, retainMs }: Mirror): number => Math.max(0, port.now() - retainMs);
+/**
+ * Redis keeps only what is newer than this time. The local store keeps everything. It is the last millisecond of an hour, because the
+ * hourly counts are computed from the timelines, which therefore need whole hours.
+ */
+const horizonOf = ({ port, retainMs }: Mirror): number =>
+  Math.max(0, Math.floor((port.now() - retainMs) / HOUR_MS) * HOUR_MS - 1);
 
 const retained = (mirror: Mirror, { transitions }: Anomaly): Anomaly['transitions'] =>
   transitions.filter(({ atMs }) => atMs > horizonOf(mirror));
@@ -172,7 +176,7 @@ const forgetOld = async (mirror: Mirror): Promise<void> => {
   for (const state of STATES) {
     await link.run((redis) => redis.zRemRangeByScore(KEYS.timeline(state), 0, oldestMs));
     const hours = await link.run((redis) => redis.hKeys(KEYS.hourly(state)));
-    const old = hours.filter((hour) => hour < hourOf(oldestMs));
+    const old = hours.filter((hour) => hour <= hourOf(oldestMs));
     if (old.length > 0) await link.run((redis) => redis.hDel(KEYS.hourly(state), old));
   }
 };

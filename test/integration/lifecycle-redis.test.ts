@@ -179,6 +179,22 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     await expect.poll(() => server.send('HLEN', 'anomaly:hourly:PUBLISHED')).toBe(1);
   });
 
+  test('an hour is counted whole, though the retention has passed its beginning', async () => {
+    const hourMs = Math.floor(BEGAN_MS / 3_600_000) * 3_600_000;
+    vi.useFakeTimers({ toFake: ['Date'], now: hourMs });
+    closing.push(() => void vi.useRealTimers());
+    const published = (id: string): Anomaly => ({
+      ...anomaly(id, 'PUBLISHED'),
+      transitions: [{ state: 'PUBLISHED', atMs: Date.now(), cause: 'test' }],
+    });
+    const early = published('early');
+    vi.setSystemTime(hourMs + 1_800_000);
+    const { put, said } = await feedbackOf({ ...settings(), retainMs: 60_000 });
+    put(early, published('late'));
+    await expect.poll(() => said.join('\n')).toContain('is written to Redis');
+    expect(await server.send('HGET', 'anomaly:hourly:PUBLISHED', HOUR)).toBe('2');
+  });
+
   test('what has grown old leaves the timelines while nothing is detected', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     closing.push(() => void vi.useRealTimers());
