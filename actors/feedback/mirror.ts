@@ -122,6 +122,17 @@ const checkBatches = async (mirror: Mirror): Promise<void> => {
   if (Number(batches) < markIn(mirror).batches) await refill(mirror);
 };
 
+/** Evicted keys leave no trace in the mark, so the operator is told beforehand. */
+const warnOfEviction = async (link: RedisLink, port: IoPort<Self>): Promise<void> => {
+  // The user need not have the right to ask, and the writes report any other failure.
+  const memory = String(await link.run((redis) => redis.info('memory')).catch(() => ''));
+  const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1] ?? 'noeviction';
+  if (policy === 'noeviction' || /^maxmemory:0\s/m.test(memory)) return;
+  const text =
+    'Redis evicts keys when it is full, and those stay missing: set its maxmemory-policy to noeviction';
+  port.log('warn', text, { policy });
+};
+
 /** Writes the anomalies in one idempotent Redis transaction. */
 const writeAnomalies = (mirror: Mirror, anomalies: readonly Anomaly[]) =>
   mirror.link.run((redis) => {
@@ -303,6 +314,7 @@ export const openMirror = async (
   const link = await openRedis(settings, DEADLINE_MS, {
     onUp: () => {
       port.gauge('redis_connected', 1);
+      void warnOfEviction(link, port);
       flusher.anew();
     },
     onDown: (reason) => {

@@ -297,6 +297,26 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     await expect.poll(() => count('PUBLISHED')).toBe(1);
   });
 
+  test.for([
+    ['volatile-lru', '1gb', 1],
+    ['volatile-lru', '0', 0],
+    ['noeviction', '1gb', 0],
+  ] as const)('a Redis with %s and maxmemory %s causes %i warnings', async ([policy, max, n]) => {
+    const limit = async (rule: string, bytes: string): Promise<void> =>
+      void (await server.send('CONFIG', 'SET', 'maxmemory-policy', rule, 'maxmemory', bytes));
+    await limit(policy, max);
+    closing.push(() => limit('noeviction', '0'));
+    const { said } = await feedbackOf(settings());
+    await expect.poll(() => said.join('\n')).toContain('is written to Redis');
+    expect(said.filter((line) => line.includes('maxmemory-policy'))).toHaveLength(n);
+  });
+
+  test('a user who may not ask for INFO is written for all the same', async () => {
+    await server.send('ACL', 'SETUSER', 'narrow', 'on', '>word', '~anomaly:*', '+@all', '-info');
+    const { said } = await feedbackOf({ url: server.url.replace('//', '//narrow:word@') });
+    await expect.poll(() => said).toEqual([expect.stringContaining('is written to Redis')]);
+  });
+
   test('while Redis is down, a save counts the backlog without reading it', async () => {
     const dataDir = freshFolder();
     const { put, gauges } = await feedbackOf(
