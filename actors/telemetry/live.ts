@@ -2,7 +2,13 @@
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { FRAME_BYTES_MAX, openPacketSocket, type PacketSocket } from '#native/packet-socket.ts';
 import { leftOutIn } from './account.ts';
-import { accountOf, closedTunnelsIn, duplicatesIn } from './capture/file-reading.ts';
+import {
+  accountOf,
+  closedTunnelsIn,
+  duplicatesIn,
+  isSnapped,
+  snappedIn,
+} from './capture/file-reading.ts';
 import { newFrame } from './capture/framing.ts';
 import { type CaptureReader, captureReader } from './capture/reader.ts';
 import type { LiveConfig, TelemetryConfig } from './config.ts';
@@ -13,13 +19,15 @@ const POLL_MS = 5;
 const WATCH_MS = 1000;
 /** A warning is logged if none of this many packets was usable. */
 const USELESS_MIN = 1000;
+/** Fewer packets that are cut off may only be malformed. */
+const SNAPPED_MIN = 100;
 
 const packets = (batch: { readonly count: number; readonly bytes: Uint8Array }): Step => ({
   batch: { shape: 'packets', count: batch.count, packets: batch.bytes },
   fileEnd: false,
 });
 
-/** Once a second, reports kernel drops, skipped packets, tunnels that were not decapsulated, and changes of the link state. */
+/** Once a second, reports kernel drops, skipped and truncated packets, tunnels that were not decapsulated, and changes of the link state. */
 const watching = (
   socket: PacketSocket,
   reader: CaptureReader,
@@ -31,6 +39,7 @@ const watching = (
   let duplicates = 0;
   let notIp = 0;
   let isTunnelSaid = false;
+  let isSnapSaid = false;
   return (nowMs: number): void => {
     if (nowMs - askedMs < WATCH_MS) return;
     askedMs = nowMs;
@@ -45,6 +54,10 @@ const watching = (
     if (!isTunnelSaid && reader.counts.closedTunnels > 0) {
       isTunnelSaid = true;
       report.log('warn', `${name}: ${closedTunnelsIn(reader.counts)}`);
+    }
+    if (!isSnapSaid && isSnapped(reader.counts, SNAPPED_MIN)) {
+      isSnapSaid = true;
+      report.log('warn', `${name}: ${snappedIn(reader.counts)}`);
     }
     if (reader.counts.notIp > notIp) report.emit('packets_not_ip', reader.counts.notIp - notIp);
     notIp = reader.counts.notIp;

@@ -69,6 +69,17 @@ export const closedTunnelsIn = ({ closedTunnels }: CaptureCounts): string =>
   `${closedTunnels} tunnel packets from public addresses were not decapsulated; ` +
   'name their senders in tunnelsFrom to see what is inside';
 
+/** Longer frames hold nearly all of a segment. The first fragment of a tunnel's packet, which ends before its content, is longer too. */
+const SNAP_BYTES_MIN = 1_280;
+
+/** Whether at least `min` packets have lost much of their payload to a snap length. */
+export const isSnapped = ({ snapped, longestBytes }: CaptureCounts, min: number): boolean =>
+  snapped >= min && longestBytes < SNAP_BYTES_MIN;
+
+export const snappedIn = ({ snapped, packets, longestBytes }: CaptureCounts): string =>
+  `${snapped} of ${packets} packets are cut off after ${longestBytes} bytes, so exploits and DNS names beyond that are missed: ` +
+  'let the capture (tcpdump -s 0) or the mirror keep whole packets';
+
 const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to: Reporter) => {
   const { packets, notIp, malformed, duplicates, closedTunnels, strayTimes } = counts;
   to.emit('packets_read', packets);
@@ -80,6 +91,7 @@ const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to
   if (duplicates > 0) to.log('info', `${file.path}: ${duplicatesIn(counts)}`);
   if (strayTimes > 0) to.log('warn', `${file.path}: ${straysIn(strayTimes, packets, 'packets')}`);
   if (closedTunnels > 0) to.log('warn', `${file.path}: ${closedTunnelsIn(counts)}`);
+  if (isSnapped(counts, 1)) to.log('warn', `${file.path}: ${snappedIn(counts)}`);
   to.log('info', 'capture read', { file: file.name, packets, notIp, malformed });
 };
 

@@ -26,6 +26,9 @@ export type CaptureCounts = {
   closedTunnels: number;
   /** Packets that got the time of their neighbours (stray-times.ts). */
   strayTimes: number;
+  /** The size of the longest frame with IP, and how many frames of that size end before their datagram does, as a snap length causes. */
+  longestBytes: number;
+  snapped: number;
 };
 
 export type Batch = { readonly count: number; readonly bytes: Uint8Array };
@@ -53,6 +56,7 @@ const { offset: P } = PACKET;
 const noCounts = (): CaptureCounts => ({
   ...{ packets: 0, notIp: 0, unknown: 0, unknownLink: -1 },
   ...{ encrypted: 0, malformed: 0, duplicates: 0, closedTunnels: 0, strayTimes: 0 },
+  ...{ longestBytes: 0, snapped: 0 },
 });
 
 const DUPLICATE = 1;
@@ -80,18 +84,29 @@ const newMemory = (tunnelsFrom: readonly string[]): Memory => ({
   recent: newRecent(),
 });
 
+/** The IP header decides, because a mirror that truncates packets leaves no trace of their length in the frame. */
+const countSnapped = (counts: CaptureCounts, { at, captured }: Frame): void => {
+  if (captured > counts.longestBytes) {
+    counts.longestBytes = captured;
+    counts.snapped = 0;
+  }
+  if (captured === counts.longestBytes && lastHeaders.endAt > at + captured) counts.snapped += 1;
+};
+
 /** Writes record `row`. Returns 0 if the record is to be kept, and otherwise DUPLICATE or one of NONE. */
 const readFrame = (
   frame: Frame,
   view: DataView,
   row: number,
   { tunnels, neighbours, recent }: Memory,
+  counts: CaptureCounts,
 ): number => {
   const at = datagramOffset(frame);
   if (at === NONE.notIp && readNeighbour(neighbours, frame, view, row)) return 0;
   if (at < 0) return at;
   const outcome = readDatagram(frame, at, view, row, tunnels);
   if (outcome !== 'packet') return outcome === 'not-ip' ? NONE.notIp : NONE.cut;
+  countSnapped(counts, frame);
   return isDuplicate(recent, frame, lastHeaders, view, row) ? DUPLICATE : 0;
 };
 
@@ -128,7 +143,7 @@ export const captureReader = (
   };
   const take = (frame: Frame): void => {
     counts.packets += 1;
-    const why = readFrame(frame, view, count, memory);
+    const why = readFrame(frame, view, count, memory, counts);
     counts.closedTunnels = memory.tunnels.closed;
     if (why !== 0)
       return why === NONE.cut ? malformed(frame) : countLeftOut(counts, why, frame.link);

@@ -309,6 +309,20 @@ test('generated packets bear the time at which they are handed out', async () =>
   await opened.adapter.close?.();
 });
 
+test.each([
+  [128, [expect.stringMatching(/a\.pcap: 1 of 2 packets are cut off after 128 bytes.*exploits/)]],
+  [1_500, []],
+])('a snap length of %i bytes is named if it hides payloads', async (snap, warnings) => {
+  const packets = [0, 1_460].map((bytes) => {
+    const segment = [...tcp({ from: 1_000, to: 80, flags: 'A' }), ...Array(bytes).fill(65)];
+    return { timeUs: 1e15 + bytes, frame: ethernet(ip4('10.0.0.1', '10.0.0.2', 6, segment)), snap };
+  });
+  const opened = await open({ kind: 'pcap', path: put('a.pcap', pcap(packets)) });
+  await readAll(opened);
+  expect(opened.log.filter((line) => line.startsWith('warn'))).toEqual(warnings);
+  await opened.adapter.close?.();
+});
+
 test('a capture that finds no file descriptor is read when there is one again', async () => {
   put('in/a.pcap', capture(2));
   const second = put('in/b.pcap', capture(3));

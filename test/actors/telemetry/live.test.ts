@@ -1,6 +1,6 @@
 /** A live source whose socket has frames waiting. */
 import { setImmediate as turn } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { config, type LiveConfig } from '#actors/telemetry/config.ts';
 import { liveReading } from '#actors/telemetry/live.ts';
 import { ethernet, ip4, udp } from '#test/kit/traffic/packets.ts';
@@ -48,4 +48,21 @@ test('frames without IP are counted, and tunnels that stay closed are named', as
   await reading.next();
   expect(counters.get('packets_not_ip')).toBe(1);
   expect(log).toEqual([expect.stringContaining('name their senders in tunnelsFrom')]);
+});
+
+test.each([
+  ['a mirror that truncates packets is named once', 100, [expect.stringContaining('after 100')]],
+  ['packets that only claim to be longer are not taken for that', 200, []],
+])('%s', async (_, longest, said) => {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 1_000));
+  onTestFinished(() => clock.mockRestore());
+  const frames = Array.from({ length: 200 }, (_, k) =>
+    k === 0
+      ? ethernet(ip4('10.0.0.1', '10.0.0.2', 17, udp(1_999, 9, longest - 42)))
+      : ethernet(ip4('10.0.0.1', '10.0.0.2', 17, udp(2_000 + k, 9, 300))).slice(0, 100),
+  );
+  const { reading, log } = listening(frames);
+  for (let read = 0; read < frames.length; ) read += (await reading.next()).batch.count;
+  expect(log).toEqual(said);
 });
