@@ -18,6 +18,7 @@ import {
   type LogPosition,
   type Piece,
   pieceAfter,
+  placeBefore,
   placeIn,
   placeOf,
 } from './rotation.ts';
@@ -150,11 +151,12 @@ async function* pieces(log: Log, how: Following): AsyncGenerator<News, void, voi
       continue;
     }
     const head = await headOf(piece.file);
-    // This may throw, so it comes before the position changes.
+    // These may throw, so they come before the position changes.
     const isWhole = isEnded(piece, source.follow);
+    const before = place ?? (piece.file.bytes === 0 ? placeBefore(piece.file) : undefined);
     enter(log, piece, head, how);
     log.isLast = piece.isCurrent && isWhole;
-    yield* isWhole ? whole(log, piece, head) : written(log, piece, place, how);
+    yield* isWhole ? whole(log, piece, head) : written(log, piece, before, how);
   }
 }
 

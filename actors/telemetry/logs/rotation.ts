@@ -154,6 +154,16 @@ const AHEAD_MS = 60_000;
 const isAhead = ({ modifiedMs }: SourceFile, log: SourceFile | undefined): boolean =>
   modifiedMs > Math.max(Date.now(), log?.modifiedMs ?? 0) + AHEAD_MS;
 
+/**
+ * The place before the first line of an empty log of which nothing has ever been read. It is in no file, so reading goes on in the
+ * oldest one that is changed later, even if the log has been rotated by then.
+ */
+export const placeBefore = (log: SourceFile): LogPlace => {
+  const older = rotatedOf(log.path).filter((one) => !isAhead(one, log));
+  const modifiedMs = older.reduce((ms, one) => Math.max(ms, one.modifiedMs), log.modifiedMs);
+  return { headBytes: 0, head: '', offset: 0, isDone: true, modifiedMs };
+};
+
 /** Whether the log is the file of `place`. Logs that begin with zeros all look alike, so a shorter one of those is another file. */
 const isSameLog = (place: LogPlace, file: SourceFile, head: Uint8Array): boolean =>
   isPlaceIn(place, head) && (file.bytes >= place.offset || head[0] !== 0);

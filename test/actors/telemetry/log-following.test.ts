@@ -102,6 +102,19 @@ test('a log that is filled, copied and truncated between two looks at it is read
   expect((await readOn(log, BEHIND_A, [], [rotate])).lines).toEqual(['b', 'c']);
 });
 
+test.each<[string, Files]>([
+  ['no rotated files', {}],
+  ['older rotated files', { 'eve.json.9': 'older\n', 'eve.json.8.gz': gzipSync('old\n') }],
+])(
+  'the first lines ever are read if they are copied and truncated between two looks: %s',
+  async (_, older) => {
+    const log = written({ ...older, 'eve.json': '' });
+    const files = { ...older, 'eve.json': 'b\n', 'eve.json.1': 'a\n' };
+    const run = await readOn(log, undefined, [], [() => written(files, path.dirname(log))]);
+    expect(run).toMatchObject({ lines: ['a', 'b'], warnings: [] });
+  },
+);
+
 test('a log that is renamed while it is empty is followed, since its writer goes on', async () => {
   const log = written({ 'eve.json.2.gz': gzipSync('a\n'), 'eve.json': '' });
   const rotate = (): void => {
