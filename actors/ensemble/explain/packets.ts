@@ -131,9 +131,13 @@ const commandsOf = (payload: AnomalyPayload, { bpf, display }: Filter): Packets[
   ];
 };
 
+/** The filter cannot simply allow for VLAN tags, because tcpdump refuses `vlan` on link types without them. */
+const WRAPPED =
+  "tcpdump's filter does not look behind VLAN tags (put `vlan and` before it) or into tunnels. Wireshark's does.";
+
 /** Describes the limitations of the filter. */
 const limitsOf = (
-  { engines }: AnomalyPayload,
+  { engines, capture }: AnomalyPayload,
   { sources, targets, protocol }: Selection,
 ): string[] => {
   const isHabit = engines.some(({ reasons }) =>
@@ -155,6 +159,7 @@ const limitsOf = (
           "The host's earlier traffic also counted. Remove the time range from the filter to see it.",
         ]
       : []),
+    ...(capture.source === 'pcap' || capture.source === 'live' ? [WRAPPED] : []),
   ];
 };
 

@@ -154,6 +154,15 @@ test('a packed capture is unpacked for its readers, and fragments are not lost f
   expect(displayFilter).toContain('(udp || ip.proto == 17) && frame.time_epoch');
 });
 
+test.for([
+  ['pcap', true],
+  ['live', true],
+  ['zeek', false],
+] as const)('of %s, it says whether tcpdump may miss wrapped packets', ([source, isSaid]) => {
+  const { text } = packetsOf(payloadOf({ capture: { source, path: 'a' } }), {});
+  expect(/VLAN tags.*tunnels/.test(text.join(' '))).toBe(isSaid);
+});
+
 test('no text of a detector gets into a filter', () => {
   const evil = fc.string({ unit: fc.constantFrom(...'1.: \'"!;$\n') }).map((text) => `${text}X`);
   const name = fc.oneof(evil, fc.constant(''), fc.ipV4(), fc.ipV6());
