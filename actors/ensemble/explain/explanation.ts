@@ -79,6 +79,17 @@ const bytesText = (bytes: number): string => {
     : `${figure(Math.round(bytes / KIB / KIB))} MiB`;
 };
 
+const countText = (count: number, noun: string): string =>
+  `${figure(count)} ${noun}${count === 1 ? '' : 's'}`;
+
+/** The counts are lower bounds. Some records count no bytes or flows, such as the web requests of a log, so 0 means unknown. */
+const sizeText = ({ packets, bytes, flows }: AnomalyPayload): string =>
+  [
+    `At least ${countText(packets, 'packet')}`,
+    ...(bytes === 0 ? [] : [bytesText(bytes)]),
+    ...(flows === 0 ? [] : [`in ${countText(flows, 'flow')}`]),
+  ].join(', ');
+
 const portsText = (ports: readonly number[]): string => {
   if (ports.length === 0) return 'no single port';
   const shown = ports.slice(0, PORTS_SHOWN).join(', ');
@@ -101,7 +112,7 @@ const seenOf = (payload: AnomalyPayload, evidence: Json): NonNullable<Explanatio
     text: [
       `From ${from} to ${to}, ${over}, ${portsText(dst_ports)}.`,
       `${moment(first_seen_ms)} to ${moment(last_seen_ms)} (${lasted}), ${clock}.`,
-      `At least ${figure(packets)} packets, ${bytesText(bytes)}, in ${figure(flows)} flows; input: ${capture.source}${capture.path === '' ? '' : ` ${capture.path}`}.`,
+      `${sizeText(payload)}; input: ${capture.source}${capture.path === '' ? '' : ` ${capture.path}`}.`,
       ...notes,
       ...(isStorm(payload) ? [STORM_ADVICE] : []),
       ...(previous === '' ? [] : [`It was reported before as ${previous}, and has continued.`]),

@@ -163,6 +163,14 @@ test.for([
   expect(/VLAN tags.*tunnels/.test(text.join(' '))).toBe(isSaid);
 });
 
+test.for([
+  [{ packets: 1, bytes: 0, flows: 0 }, 'At least 1 packet; input'],
+  [{ packets: 32, bytes: 0, flows: 32 }, 'At least 32 packets, in 32 flows; input'],
+  [{ packets: 2, bytes: 80, flows: 1 }, 'At least 2 packets, 80 bytes, in 1 flow; input'],
+] as const)('what the records did not count is not said to be 0: %o', ([counts, words]) => {
+  expect(textOf(payloadOf(counts), {}, '')).toContain(words);
+});
+
 test('no text of a detector gets into a filter', () => {
   const evil = fc.string({ unit: fc.constantFrom(...'1.: \'"!;$\n') }).map((text) => `${text}X`);
   const name = fc.oneof(evil, fc.constant(''), fc.ipV4(), fc.ipV6());
