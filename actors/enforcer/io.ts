@@ -6,8 +6,8 @@ import { isAbsolute, join } from 'node:path';
 import { crypto, readPrivateKey } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';
 import { genesisCommittee } from '#proto/genesis.ts';
-import type { Io, IoPort } from '#runtime/actor.ts';
-import type { Backend, Fault } from './backends/backend.ts';
+import type { Io, IoAdapter, IoPort } from '#runtime/actor.ts';
+import type { Backend, Brake, Fault } from './backends/backend.ts';
 import { backendOf } from './backends/choice.ts';
 import { changeSuspended, reconcile, restore, suspend } from './backends/reconciliation.ts';
 import { brakeCommands, brakeReader } from './brake/commands.ts';
@@ -92,37 +92,88 @@ const newestOnly = (inTurn: ReturnType<typeof queue>): ReturnType<typeof queue> 
   };
 };
 
+type Deliver = (message: Self) => void;
+type CommandsOf<K extends keyof Commands> = IoAdapter<Pick<Commands, K>>['commands'];
+
+type BackendCalls = {
+  readonly commands: CommandsOf<'enforce' | 'restore' | 'reconcile'>;
+  readonly clear: () => Promise<Fault | undefined>;
+  readonly close: () => Promise<void>;
+};
+
+/** The calls that may change the backend. They take turns, and the commands look at the brake when their turn has come. */
+const backendCalls = (
+  backend: Backend,
+  brake: () => Brake | undefined,
+  now: () => number,
+  deliver: Deliver,
+): BackendCalls => {
+  const inTurn = queue();
+  const compareInTurn = newestOnly(inTurn);
+  const equalize = async (desired: readonly Entry[], how: typeof reconcile): Promise<void> => {
+    const why = brake();
+    const found = await (why === undefined
+      ? how(backend, desired, now)
+      : suspend(backend, desired, why));
+    deliver({ kind: 'reconciled', desired, found });
+  };
+  return {
+    commands: {
+      enforce: (batch) =>
+        inTurn(async () => {
+          const why = brake();
+          const ended = batch.remove.map((entry) => entry.id);
+          const outcomes =
+            why === undefined
+              ? await backend.change(batch.apply, ended, now())
+              : await changeSuspended(backend, batch.apply, ended, why);
+          deliver({ kind: 'enforced', batch, outcomes });
+        }),
+      restore: (desired) => inTurn(() => equalize(desired, restore)),
+      reconcile: (desired) => compareInTurn(() => equalize(desired, reconcile)),
+    },
+    clear: async () => {
+      let fault: Fault | undefined;
+      await inTurn(async () => {
+        const cleared = await backend.clear();
+        if (!cleared.ok) fault = cleared.error;
+      });
+      return fault;
+    },
+    close: () => inTurn(() => backend.close()),
+  };
+};
+
+const diskCommands = (
+  disk: ReturnType<typeof openDisk>,
+  deliver: Deliver,
+): CommandsOf<'save' | 'rewind' | 'acked'> => ({
+  save: (work) => {
+    const acks = disk.save(work);
+    deliver({ kind: 'saved', positions: work.positions, acks });
+  },
+  rewind: disk.rewind,
+  acked: ({ id }) => {
+    disk.acked(id);
+  },
+});
+
 export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
   const disk = openDisk(join(port.dataDir, 'enforcer.sqlite'));
   const genesis = readGenesis(port.node.genesis);
-  const backend = await backendOf(config, port.now, exemptNetworks(genesis, config), disk.clients);
+  const exempt = exemptNetworks(genesis, config.neverBlock);
+  const backend = await backendOf(config, port.now, exempt, disk.clients);
   const brake = brakeReader(config, port);
   const survey = surveys(config, backend, port);
-  const inTurn = queue();
-  const compareInTurn = newestOnly(inTurn);
   const keys = join(port.node.dataDir, 'keys');
   const pair = readPrivateKey(isAbsolute(config.key) ? config.key : join(keys, config.key));
   const verifications = verificationPool(port);
-  const deliver = (message: Self): void => {
+  const deliver: Deliver = (message) => {
     // Each command yields at most one result, and commands are batched per fetch, so a full mailbox here is a bug.
     if (!port.deliver(message))
       throw new Error('the mailbox of the enforcer has no room for its own result');
   };
-  const equalize = async (desired: readonly Entry[], how: typeof reconcile): Promise<void> => {
-    const why = brake();
-    const found = await (why === undefined
-      ? how(backend, desired, port.now)
-      : suspend(backend, desired, why));
-    deliver({ kind: 'reconciled', desired, found });
-  };
-  const clear = async (): Promise<Fault | undefined> => {
-    let fault: Fault | undefined;
-    await inTurn(async () => {
-      const cleared = await backend.clear();
-      if (!cleared.ok) fault = cleared.error;
-    });
-    return fault;
-  };
+  const calls = backendCalls(backend, brake, port.now, deliver);
   const probed = await backend.probe();
   if (!probed.ok) port.log('error', 'policies cannot be enforced', { ...probed.error });
   return {
@@ -134,31 +185,13 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
       },
       verify: async ({ id, records }) =>
         deliver({ kind: 'verified', id, verifications: await verifications(records) }),
-      enforce: (batch) =>
-        inTurn(async () => {
-          const why = brake();
-          const ended = batch.remove.map((entry) => entry.id);
-          const outcomes =
-            why === undefined
-              ? await backend.change(batch.apply, ended, port.now())
-              : await changeSuspended(backend, batch.apply, ended, why);
-          deliver({ kind: 'enforced', batch, outcomes });
-        }),
-      save: (work) => {
-        const acks = disk.save(work);
-        deliver({ kind: 'saved', positions: work.positions, acks });
-      },
-      rewind: disk.rewind,
-      acked: ({ id }) => {
-        disk.acked(id);
-      },
-      restore: (desired) => inTurn(() => equalize(desired, restore)),
-      reconcile: (desired) => compareInTurn(() => equalize(desired, reconcile)),
-      ...brakeCommands(config, { ...port, brake, clear, deliver }),
+      ...calls.commands,
+      ...diskCommands(disk, deliver),
+      ...brakeCommands(config, { ...port, brake, clear: calls.clear, deliver }),
       survey: unlessRunning(async () => deliver({ kind: 'surveyed', host: await survey() })),
     },
     close: async () => {
-      await inTurn(() => backend.close()).finally(() => disk.close());
+      await calls.close().finally(() => disk.close());
     },
   };
 };

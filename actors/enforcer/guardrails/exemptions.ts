@@ -10,11 +10,11 @@ import { withTranslated } from './never-block.ts';
  */
 export const exemptNetworks = (
   { parameters, neverBlock }: Pick<Genesis, 'parameters' | 'neverBlock'>,
-  agent: { readonly neverBlock: readonly string[] },
+  ofAgent: readonly string[],
 ): readonly Cidr[] => {
   const networksOf = (texts: readonly string[]): readonly Cidr[] =>
     guardrailLimits(parameters, texts).neverBlock;
   const usual = new Set(networksOf(defaultNeverBlock).map(formatCidr));
   const added = networksOf(neverBlock).filter((network) => !usual.has(formatCidr(network)));
-  return withTranslated([...added, ...networksOf(agent.neverBlock)]);
+  return withTranslated([...added, ...networksOf(ofAgent)]);
 };

@@ -27,7 +27,7 @@ test.each([
 
 test('the networks that an operator has listed pass a rate limit at their translated addresses too', () => {
   const listed = { ...genesis, neverBlock: [...defaultNeverBlock, '192.0.2.7/32'] };
-  expect(exemptNetworks(listed, { neverBlock }).map(formatCidr)).toEqual([
+  expect(exemptNetworks(listed, neverBlock).map(formatCidr)).toEqual([
     ...['192.0.2.7/32', '198.51.100.0/24'],
     ...['64:ff9b::c000:207/128', '64:ff9b::c633:6400/120'],
   ]);
