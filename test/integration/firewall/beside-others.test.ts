@@ -147,7 +147,7 @@ describe.skipIf(!hasIptables)(
 );
 
 test.skipIf(!hasIptables)(
-  'iptables repairs and removes its rules in a table that it cannot list (needs root and ip and nft and iptables and ipset and ping)',
+  'iptables repairs, removes and restores its rules in a table that it cannot list (needs root and ip and nft and iptables and ipset and ping)',
   async () => {
     const { host, backend } = emptyHost('iptables');
     const jumps = () => host.exec('nft', 'list chain ip filter INPUT').match(/CYBERMESH/g) ?? [];
@@ -166,5 +166,8 @@ test.skipIf(!hasIptables)(
     expect(await backend.clear()).toMatchObject({ ok: true });
     expect(host.exec('nft', 'list', 'ruleset')).not.toContain('CYBERMESH');
     expect(host.exec('ipset', 'list', '-n')).toBe('');
+    // None of our chains is there now, as at the first start on such a host.
+    expect(await reconcile(backend, entries, now)).toMatchObject({ outcomes: [{ ok: true }] });
+    expect(jumps()).toHaveLength(1);
   },
 );

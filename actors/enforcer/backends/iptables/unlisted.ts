@@ -24,7 +24,9 @@ type Restore = (script: string) => ReturnType<Program>;
 /** Further copies of a rule are found once these have been deleted. */
 const COPIES_MAX = 1024;
 /** There is no such chain, so this line makes its transaction fail. */
-const FAILING = `-D INPUT -j ${CHAIN}-NONE`;
+const FAILING = `-D ${CHAIN}-NONE -j DROP`;
+/** How iptables fails at a jump into a missing chain. It then names the line of the commit, not that of the jump. */
+const NO_TARGET = new RegExp(`Chain '${CHAIN}-(?:${HOOKS.join('|')})' does not exist`);
 
 /**
  * Returns `rule` as many times as the table has it. A transaction that is never committed deletes the rule again and again, and the
@@ -36,7 +38,7 @@ const copiesOf = async (
 ): Promise<Result<readonly string[], Fault>> => {
   const deletions = Array<string>(COPIES_MAX).fill(rule.replace(/^-A/, '-D'));
   const tried = await restore(['*filter', ...deletions, FAILING, 'COMMIT\n'].join('\n'));
-  if (tried.ok) return ok([]);
+  if (tried.ok || NO_TARGET.test(tried.error.text)) return ok([]);
   const line = Number(/\bline:? (\d+)/.exec(tried.error.text)?.[1]);
   return line >= 2 ? ok(Array<string>(line - 2).fill(rule)) : tried;
 };
