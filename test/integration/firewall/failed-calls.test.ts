@@ -67,18 +67,34 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     expect(await backend.restore([block], now())).toMatchObject([{ ok: true }]);
   });
 
-  test('a rule of nft at which iptables-save fails hinders nothing in security, and in filter not the brake', async () => {
+  test('a rule of nft at which iptables-save fails hinders nothing in security, and before our jump not the brake', async () => {
     const { host, backend } = flooded('iptables');
     const block = entryOf({ target: { ips: ['192.0.2.7'], direction: 'ingress' } });
     const chain = 'add chain ip security INPUT { type filter hook input priority 150; }';
     host.exec('nft', `add table ip security; ${chain}; add rule ip security INPUT meta length 5`);
     expect(await backend.restore([block], now())).toMatchObject([{ ok: true }]);
     expect(host.exec('ipset', 'list')).toContain('192.0.2.7');
-    host.exec('nft', 'add rule ip filter INPUT meta length 5');
+    host.exec('nft', 'insert rule ip filter INPUT meta length 5');
+    expect(await backend.restore([block], now())).toMatchObject([{ ok: false }]);
     expect(await backend.clear()).toMatchObject({
       error: { reason: expect.stringMatching(/backend nftables.*nothing is blocked/) },
     });
     expect(host.exec('ipset', 'list')).not.toContain('192.0.2.7');
+  });
+
+  test('a rule of nft at which iptables-save fails hinders nothing behind our jump', async () => {
+    const { host, backend } = flooded('iptables');
+    const blocks = ['192.0.2.7', '192.0.2.8'].map((ip) => entryOf({ target: { ips: [ip] } }));
+    const chain = 'add chain ip filter INPUT { type filter hook input priority 0; }';
+    host.exec('nft', `add table ip filter; ${chain}; add rule ip filter INPUT meta length 5`);
+    for (const block of blocks) {
+      expect(await backend.change([block], [], now())).toMatchObject([{ ok: true }]);
+    }
+    const input = host.exec('nft', 'list chain ip filter INPUT');
+    expect(input.match(/CYBERMESH|meta length/g)).toEqual(['CYBERMESH', 'meta length']);
+    expect(backend.limitations().join()).toContain('backend nftables');
+    expect(await backend.clear()).toMatchObject({ ok: true });
+    expect(host.exec('nft', 'list ruleset')).not.toContain('CYBERMESH');
   });
 
   test.each([

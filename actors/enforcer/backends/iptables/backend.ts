@@ -38,7 +38,7 @@ import {
   presenceScript,
 } from './set-scripts.ts';
 import { proxyTrial } from './syn-proxy.ts';
-import { isUnlisted, UNLISTED, UNPARSED, UNREADABLE, unlistedRules } from './unlisted.ts';
+import { isUnlisted, UNLISTED, UNPARSED, unlistedRules } from './unlisted.ts';
 
 type Tables = { readonly family: Family; readonly save: Program; readonly restore: Program };
 type Tools = {
@@ -96,15 +96,15 @@ const savedRules = async (tools: Tools, readsLate = true): Promise<Result<Saved,
   let hasUnlisted = false;
   for (const { family, save, restore } of tools.families) {
     const saved = await save(['-c', '-t', 'filter']);
-    if (!saved.ok) {
-      if (UNPARSED.test(saved.error.text)) return err({ code: 'rejected', reason: UNREADABLE });
+    if (!saved.ok && !isUnlisted(saved)) {
       if (family === 4 || !NO_SUCH_FAMILY.test(saved.error.text)) return saved;
       continue;
     }
-    hasUnlisted ||= isUnlisted(saved.value);
-    const rules = isUnlisted(saved.value)
-      ? await unlistedRules((script) => restore(RESTORE, script))
-      : ok(parseRules(saved.value));
+    hasUnlisted ||= isUnlisted(saved);
+    const rules =
+      saved.ok && !isUnlisted(saved)
+        ? ok(parseRules(saved.value))
+        : await unlistedRules((script) => restore(RESTORE, script));
     if (!rules.ok) return rules;
     // Only the SYN proxy needs the table `security`, so a host may lack it, or have rules there that cannot be listed.
     const shown = readsLate ? await save(['-c', '-t', 'security']) : undefined;

@@ -1,22 +1,23 @@
 /**
- * `iptables-save` shows nothing of a table into which `nft` has written a rule that iptables cannot express, and reports no error.
+ * `iptables-save` shows nothing of a table into which `nft` has written a rule that iptables cannot express, or it fails at that rule.
  * Our rules can still be written and deleted there, so they are found by rehearsing their deletion.
  */
-import { ok, type Result } from '#proto/result.ts';
+import { err, ok, type Result } from '#proto/result.ts';
 import { type Fault, NO_PACKETS } from '../backend.ts';
 import type { Program } from '../program.ts';
 import type { Rules } from './listing.ts';
 import { CHAIN, CHAINS, HOOKS } from './script.ts';
 
-export const isUnlisted = (saved: string): boolean => /^# Table .* is incompatible/m.test(saved);
+/** At some rules of `nft`, iptables fails with this message. It finds only the rules that precede such a rule in their chain. */
+export const UNPARSED = /Parsing nftables rule failed/;
+
+export const isUnlisted = (saved: Awaited<ReturnType<Program>>): boolean =>
+  saved.ok ? /^# Table .* is incompatible/m.test(saved.value) : UNPARSED.test(saved.error.text);
 
 export const UNLISTED =
   'iptables cannot list the table filter, because it has rules that were written with nft: the agent counts no packets, and does not notice rules that precede or alter its own; use the backend nftables';
 
-/** At some other rules of `nft`, iptables fails with this message, so nothing can be rehearsed either. */
-export const UNPARSED = /Parsing nftables rule failed/;
-
-export const UNREADABLE =
+const UNREADABLE =
   'iptables fails at a rule that was written with nft into the table filter: use the backend nftables';
 
 type Restore = (script: string) => ReturnType<Program>;
@@ -35,10 +36,15 @@ const NO_TARGET = new RegExp(`Chain '${CHAIN}-(?:${HOOKS.join('|')})' does not e
 const copiesOf = async (
   restore: Restore,
   rule: string,
+  most = COPIES_MAX,
 ): Promise<Result<readonly string[], Fault>> => {
-  const deletions = Array<string>(COPIES_MAX).fill(rule.replace(/^-A/, '-D'));
+  const deletions = Array<string>(most).fill(rule.replace(/^-A/, '-D'));
   const tried = await restore(['*filter', ...deletions, FAILING, 'COMMIT\n'].join('\n'));
   if (tried.ok || NO_TARGET.test(tried.error.text)) return ok([]);
+  if (UNPARSED.test(tried.error.text)) {
+    // This error names no line. If even the first copy may be behind that rule, a further one could meter each packet twice.
+    return most > 1 ? copiesOf(restore, rule, 1) : err({ code: 'rejected', reason: UNREADABLE });
+  }
   const line = Number(/\bline:? (\d+)/.exec(tried.error.text)?.[1]);
   return line >= 2 ? ok(Array<string>(line - 2).fill(rule)) : tried;
 };
