@@ -336,7 +336,10 @@ export const setBackend = (
       forgetAll(site);
       // The firewall is left alone if it holds nothing of ours. If it cannot be read, our rules are removed to be safe.
       if (seen.ok && seen.value === undefined) return ok(undefined);
-      if (seen.ok && seen.value !== undefined) site.packets = seen.value.packets;
+      if (seen.ok && seen.value !== undefined) {
+        site.packets = seen.value.packets;
+        site.observed = seen.value.observed;
+      }
       return driver.remove();
     },
     // Policies stay in force when the agent ends, because every element has a timeout of its own.

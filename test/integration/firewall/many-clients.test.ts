@@ -42,6 +42,24 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
       expect(Number(leftS)).toBeGreaterThan(1000);
     });
 
+    test('clients stay known over the brake, for the rest of their hour', async () => {
+      const { victim } = world;
+      const backend = backendIn(victim);
+      await backend.restore([], Date.now());
+      const isNft = name === 'nftables';
+      if (isNft)
+        victim.exec('nft', 'add element inet cybermesh clients4 { 192.0.2.8 expires 1000s }');
+      else victim.exec('ipset', 'add', 'cybermesh_clients4', '192.0.2.8', 'timeout', '1000');
+      await backend.clear();
+      await backend.restore([], Date.now());
+      const shown = isNft
+        ? victim.exec('nft', '-j', 'list set inet cybermesh clients4')
+        : victim.exec('ipset', 'save', 'cybermesh_clients4');
+      await backend.clear();
+      const [, leftS] = /192\.0\.2\.8.*(?:"expires":|timeout) (\d+)/.exec(shown) ?? [];
+      expect(Number(leftS)).toBeLessThanOrEqual(1000);
+    });
+
     test('a regular sender for whom there is no room keeps neither the firewall from being read nor others from being remembered', async () => {
       const netns = world.victim.name;
       const options = { failsafe: [], netns, timeoutMs: 60_000, now: Date.now };

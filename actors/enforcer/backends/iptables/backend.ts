@@ -16,7 +16,7 @@ import type { Family } from '../firewall-rules.ts';
 import { type Program, program } from '../program.ts';
 import { NO_PROXY, type ProxyOptions, probeProxy } from '../proxy-options.ts';
 import { setBackend } from '../set-backend.ts';
-import type { SetChange, SetSpec } from '../set-elements.ts';
+import type { Contents, SetChange, SetSpec } from '../set-elements.ts';
 import { clientSetNames, rememberScript } from './clients.ts';
 import { ipsetLayout, refuses, SET_PREFIX } from './layout.ts';
 import { parseObserved, parseRules, parseSets, type Rules } from './listing.ts';
@@ -245,12 +245,19 @@ const replace = async (
   tools: Tools,
   options: FirewallOptions,
   sets: readonly SetChange[],
+  clients: Contents,
   atMs: number,
 ): Promise<Result<void, Fault>> => {
   const rules = await savedRules(tools);
   if (!rules.ok) return rules;
   const filled = await ipset(tools, fillScript(sets, atMs));
   if (!filled.ok) return filled;
+  // The brake destroys the sets of clients together with our chains. A client that finds no room must not make policies fail.
+  if (rules.value.values().every(({ chains }) => chains.length === 0)) {
+    const known = [...clients].map(([key, expiresMs]) => ({ key, expiresMs }));
+    const lasting = known.filter(({ expiresMs }) => expiresMs > atMs);
+    await ipset(tools, rememberScript(lasting, atMs));
+  }
   const specs = sets.map(({ set }) => set);
   const how = { ...options, proxyOptions: await proxyOf(tools, options) };
   const loaded = await load(
@@ -328,9 +335,9 @@ export const iptablesBackend = (options: FirewallOptions): Backend => {
       findsProxy: async () =>
         tools.proxy === 'missing' && (await proxyOf(tools, options)) !== undefined,
       read: (atMs) => read(tools, atMs, tally),
-      replace: async (sets, { packets }, atMs) => {
+      replace: async (sets, { packets, observed }, atMs) => {
         tally.least = packets;
-        const replaced = await replace(tools, options, sets, atMs);
+        const replaced = await replace(tools, options, sets, observed.clients, atMs);
         if (replaced.ok) tally.earlier = packets;
         return replaced;
       },
