@@ -98,10 +98,20 @@ const isMeant = ({ isLimit, networks }: Policy, address: Address): boolean =>
 
 /** Returns a test for networks whose packets may go uncounted, because the firewall has no room for a counter that they need. */
 const uncountedIn = (strangers: Counts): ((network: Cidr) => boolean) => {
-  const v6 = strangers.keys().reduce((count, key) => count + Number(key.includes(':')), 0);
-  return ({ address, bits }) =>
-    (isV4(address) ? strangers.size - v6 : v6) >= ADDRESSES_MAX &&
-    !(bits === ADDRESS_BITS && strangers.has(formatIp(address)));
+  const [v4, v6] = [
+    { addresses: 0, pairs: 0 },
+    { addresses: 0, pairs: 0 },
+  ];
+  for (const key of strangers.keys()) {
+    (key.includes(':') ? v6 : v4)[key.includes(' . ') ? 'pairs' : 'addresses']++;
+  }
+  return ({ address, bits }) => {
+    const { addresses, pairs } = isV4(address) ? v4 : v6;
+    // Pairs have a set of their own, and any address may need another pair, whatever counters it has.
+    if (pairs >= ADDRESSES_MAX) return true;
+    const hasCounter = bits === ADDRESS_BITS && strangers.has(formatIp(address));
+    return addresses >= ADDRESSES_MAX && !hasCounter;
+  };
 };
 
 const effectOf = (

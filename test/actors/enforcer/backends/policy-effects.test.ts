@@ -41,6 +41,21 @@ test('a limit whose packets cannot be counted for lack of room does not seem idl
   expect(idleWith(counted.slice(1), 20_000)).toEqual([true, true, true, true]);
 });
 
+test('a limit does not seem idle while there is no room to count its translated packets', () => {
+  const limit = entryOf({ action: 'rate_limit', target: { ips: [TARGET], direction: 'ingress' } });
+  const effects = policyEffects();
+  effects.put(limit, 0);
+  effects.note(NOTHING_OBSERVED, 0);
+  const pairs = Array.from({ length: 16_384 }, (_, k) => `10.128.${k >> 8}.${k & 255} . 10.0.0.1`);
+  const isIdleWith = (keys: readonly string[], atMs: number): boolean => {
+    // The address has a counter for the packets that are not translated.
+    const strangers = new Map([TARGET, ...keys].map((key) => [key, 0]));
+    effects.observe({ ...NOTHING_OBSERVED, strangers }, atMs);
+    return effects.effects().get(limit.id)?.strangersPerS === 0;
+  };
+  expect([isIdleWith(pairs, 10_000), isIdleWith(pairs.slice(1), 20_000)]).toEqual([false, true]);
+});
+
 const INBOUND = { ips: [TARGET], direction: 'ingress' as const };
 const LIMIT: Wish = { action: 'rate_limit', target: INBOUND };
 
