@@ -75,6 +75,8 @@ type Counted = {
   readonly sinceMs: number;
   /** Looked up for the first limit on the address only, because there may be thousands of blocks. */
   isBlocked?: boolean;
+  /** Whether a policy stopped packets of the address at the last reading. It is looked up once as well. */
+  wasStopped?: boolean;
 };
 
 /** Packets that count for the limits on any of these addresses. */
@@ -114,12 +116,14 @@ const uncountedIn = (strangers: Counts): ((network: Cidr) => boolean) => {
   };
 };
 
+/** `earlier` is given for a policy that has begun to stop packets since the last reading, and lists those that stopped any then. */
 const effectOf = (
   policy: Policy,
   hits: readonly Counted[],
   strangers: readonly Metered[],
   seconds: number,
   blocks: readonly Policy[],
+  earlier: readonly Policy[] | undefined,
 ): PolicyEffect => {
   const { effect, isLimit, stops, committedMs } = policy;
   const isTarget = (address: Address): boolean => covers(policy, address);
@@ -130,8 +134,16 @@ const effectOf = (
     hit.isBlocked ??= blocks.some((block) => covers(block, hit.address));
     return !hit.isBlocked;
   };
+  // The hits are those since the last reading, so another policy may have caused them before this one came.
+  const mayBeOlder = (hit: Counted): boolean => {
+    if (earlier === undefined) return false;
+    hit.wasStopped ??= earlier.some((other) => covers(other, hit.address));
+    return hit.wasStopped;
+  };
   const stopped =
-    stops === 'nothing' ? [] : hits.filter((one) => isTarget(one.address) && isReached(one));
+    stops === 'nothing'
+      ? []
+      : hits.filter((one) => isTarget(one.address) && isReached(one) && !mayBeOlder(one));
   const known = stopped.filter((one) => one.sinceMs <= committedMs - KNOWN_BEFORE_MS);
   const collateral = known.filter(({ address }) => !isMeant(policy, address));
   return {
@@ -154,12 +166,22 @@ const meteredIn = (grown: Counts): readonly Metered[] =>
     packets,
   }));
 
+const blocksAmong = (policies: ReadonlySet<Policy>): readonly Policy[] =>
+  [...policies].filter(({ stops }) => stops === 'everything');
+
+const notableEffects = (policies: ReadonlyMap<string, Policy>): ReadonlyMap<string, PolicyEffect> =>
+  new Map(
+    [...policies]
+      .filter(([, { isLimit, effect }]) => isLimit || effect.knownPackets > 0)
+      .map(([id, { effect }]) => [id, effect]),
+  );
+
 export const policyEffects = (memory: ClientMemory = NO_MEMORY) => {
   const policies = new Map<string, Policy>();
   let clientSince = memory.recall();
   const growth = counterGrowth();
-  /** The policies that stopped everything at the last reading. One that has ended since may have caused the next hits. */
-  let lastBlocks: readonly Policy[] = [];
+  /** The policies that stopped packets at the last reading, by id. One that has ended since may have caused the next hits. */
+  let lastStopping: ReadonlyMap<string, Policy> = new Map();
 
   return {
     /** Registers a policy that comes into force or is written again. */
@@ -203,25 +225,21 @@ export const policyEffects = (memory: ClientMemory = NO_MEMORY) => {
       const hits = counted(grown.hits, clientSince, atMs);
       const strangers = meteredIn(grown.strangers);
       const isUncounted = uncountedIn(observed.strangers);
-      const blocks = [...policies.values()].filter(({ stops }) => stops === 'everything');
-      const recentBlocks = [...new Set([...lastBlocks, ...blocks])];
-      for (const policy of policies.values()) {
+      const before = [...lastStopping.values()];
+      const blocks = blocksAmong(new Set([...before, ...policies.values()]));
+      for (const [id, policy] of policies) {
         if (!policy.isLimit && hits.length === 0) continue;
         const seconds = (atMs - Math.max(policy.sinceMs, grown.sinceMs)) / MS_PER_S;
-        policy.effect = effectOf(policy, hits, strangers, seconds, recentBlocks);
+        const earlier = lastStopping.has(id) ? undefined : before;
+        policy.effect = effectOf(policy, hits, strangers, seconds, blocks, earlier);
         if (policy.isLimit && policy.networks.some(isUncounted)) {
           policy.effect = { ...policy.effect, strangersPerS: Number.POSITIVE_INFINITY };
         }
       }
-      lastBlocks = blocks;
+      lastStopping = new Map([...policies].filter(([, { stops }]) => stops !== 'nothing'));
     },
     /** Returns the effects of all limits, and of the policies that stopped packets from known clients. */
-    effects: (): ReadonlyMap<string, PolicyEffect> =>
-      new Map(
-        [...policies]
-          .filter(([, { isLimit, effect }]) => isLimit || effect.knownPackets > 0)
-          .map(([id, { effect }]) => [id, effect]),
-      ),
+    effects: (): ReadonlyMap<string, PolicyEffect> => notableEffects(policies),
   };
 };
 

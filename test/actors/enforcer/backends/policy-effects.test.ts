@@ -93,6 +93,22 @@ test('the last packets of a block that has ended do not count against a limit', 
   expect([stop()[0], stop()[0]]).toEqual([0, 50]);
 });
 
+test.each([
+  ['is still in force', false],
+  ['has ended', true],
+])('a new limit is not charged with what an older one stopped, which %s', (_, hasEnded) => {
+  const { entries, effects, stop } = againstClient(LIMIT);
+  stop();
+  if (hasEnded) effects.drop(entries[0]!.id);
+  const next = entryOf(LIMIT);
+  effects.put(next, next.committedMs);
+  const charged = (): number | undefined => {
+    stop();
+    return effects.effects().get(next.id)?.collateralPackets;
+  };
+  expect([charged(), charged()]).toEqual([0, 50]);
+});
+
 test('among many blocks, forty limits on the same clients cost about as much as one', () => {
   const addresses = (net: number, length: number): string[] =>
     Array.from({ length }, (_, k) => `10.${net}.${k >> 8}.${k & 255}`);
