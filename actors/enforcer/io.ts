@@ -159,7 +159,7 @@ const diskCommands = (
 });
 
 export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
-  const disk = openDisk(join(port.dataDir, 'enforcer.sqlite'));
+  const disk = openDisk(join(port.dataDir, 'enforcer.sqlite'), port.log);
   const genesis = readGenesis(port.node.genesis);
   const exempt = exemptNetworks(genesis, config.neverBlock);
   const backend = await backendOf(config, port.now, exempt, disk.clients);

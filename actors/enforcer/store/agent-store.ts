@@ -12,7 +12,7 @@ import type { Ack } from '../acks/acks.ts';
 import type { Entry } from '../policies/registry.ts';
 import type { Commands } from '../state.ts';
 import { ADMISSIONS_TABLE, admissionRows } from './admission-table.ts';
-import { CLIENTS_TABLE, clientRows } from './client-table.ts';
+import { CLIENTS_TABLE, clientRows, type Log } from './client-table.ts';
 
 const MIGRATIONS = [
   `CREATE TABLE policies (id TEXT PRIMARY KEY, body TEXT NOT NULL, digest TEXT NOT NULL);
@@ -93,7 +93,7 @@ const policyRows = (store: Store) => {
 };
 
 /** Throws StoreError if the file cannot be opened. */
-export const openDisk = (file: string) => {
+export const openDisk = (file: string, log: Log = () => {}) => {
   const store = openStore(file, { migrations: MIGRATIONS });
   const policies = policyRows(store);
   const outbox = store.statement<[], { id: string; policy: string; body: Uint8Array }>(
@@ -139,7 +139,7 @@ export const openDisk = (file: string) => {
       acked.length = 0;
       return fresh;
     },
-    clients: clientRows(store),
+    clients: clientRows(store, log),
     rewind: (): void => marks.rewind(TOPICS.policyUpdates),
     /** Schedules a published acknowledgement for deletion from the outbox. After a crash before that, it is sent again. */
     acked: (id: string): void => {

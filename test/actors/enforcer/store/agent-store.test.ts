@@ -163,19 +163,31 @@ test('the clients that were kept last are known after a restart, and no others',
 test.each([
   ['a full disk', new DiskFullError('enforcer.sqlite')],
   ['a failing disk', Object.assign(new Error('disk I/O error'), { errcode: 778 })],
-])('clients that %s has refused are written with the next ones', (_, fault) => {
-  begin();
-  const store = openStore(file(), { migrations: MIGRATED });
-  open.push(store);
-  const transaction = vi.fn(store.transaction).mockImplementationOnce(() => {
-    throw fault;
-  });
-  const rows = clientRows({ ...store, transaction: transaction as typeof store.transaction });
-  const clients = new Map([['192.0.2.1', 1]]);
-  rows.keep(clients);
-  rows.keep(clients);
-  expect(begin().clients.recall()).toEqual(clients);
-});
+])(
+  'clients that %s has refused are written with the next ones, and each outage is logged once',
+  (_, fault) => {
+    begin();
+    const store = openStore(file(), { migrations: MIGRATED });
+    open.push(store);
+    const refuse = (): never => {
+      throw fault;
+    };
+    const transaction = vi.fn(store.transaction);
+    const log = vi.fn();
+    const rows = clientRows(
+      { ...store, transaction: transaction as typeof store.transaction },
+      log,
+    );
+    for (const outage of [1, 2]) {
+      transaction.mockImplementationOnce(refuse).mockImplementationOnce(refuse);
+      const clients = new Map([['192.0.2.1', outage]]);
+      for (let k = 0; k < 3; k++) rows.keep(clients);
+      expect(begin().clients.recall()).toEqual(clients);
+      expect(log).toHaveBeenCalledTimes(outage);
+    }
+    expect(log).toHaveBeenCalledWith('warn', expect.any(String), { reason: fault.message });
+  },
+);
 
 test('a few clients that come and go do not rewrite the table of all', () => {
   const { clients } = begin();
