@@ -4,7 +4,7 @@ import { type JsonObject, parseJsonObject } from '#proto/json.ts';
 import { plain } from '#proto/text.ts';
 import type { AnomalyEvent } from '#proto/wire/anomaly.ts';
 import { raise, settle } from './matters.ts';
-import { bound, type Detection, drop, keep, type State } from './state.ts';
+import { type Detection, drop, keep, type State } from './state.ts';
 
 const DETECTIONS_MAX = 10_000;
 const INCIDENT = 'incident/';
@@ -70,13 +70,26 @@ const tellIncident = (state: State, height: string, detection: Detection, atMs: 
 };
 
 /**
+ * Whether the detection waits and nothing has been committed since. One that no validator has admitted counts only while all validators
+ * are silent, because some are rejected without a reply.
+ */
+const showsStall = (state: State, { heardMs, isSettled, admitted }: Detection): boolean =>
+  !isSettled && state.committedMs < heardMs && (admitted || state.validatorMs < heardMs);
+
+/** The oldest is spared while it shows a stall. In a flood, none would otherwise be kept for `stallMs`. */
+const dropOldest = (state: State): void => {
+  const [oldest, next] = state.kept.detections;
+  drop(state, 'detections', showsStall(state, oldest![1]) ? next![0] : oldest![0]);
+};
+
+/**
  * A report on a forgotten detection must not evict one that waits. The reports on that one follow next and would evict another, until
  * none is left.
  */
 const makeRoom = (state: State, newest: Detection): void => {
   const { detections } = state.kept;
   if (detections.size <= DETECTIONS_MAX) return;
-  if (newest.heardMs > 0) return bound(state, 'detections', DETECTIONS_MAX);
+  if (newest.heardMs > 0) return dropOldest(state);
   for (const [id, { heardMs, isSettled }] of detections) {
     if (heardMs === 0 || isSettled) return drop(state, 'detections', id);
   }
@@ -155,19 +168,17 @@ export const validated = (
 };
 
 /**
- * Reports a lost quorum if detections wait and nothing is committed. A detection that no validator has admitted counts only while all
- * validators are silent, because some are rejected without a reply. Waiting time counts only up to when the topics were last read to
+ * Reports a lost quorum if detections wait and nothing is committed. Waiting time counts only up to when the topics were last read to
  * their end.
  */
 export const watchQuorum = (state: State, atMs: number): void => {
-  const { kept, caughtUpMs, config, committedMs, validatorMs, openedMs } = state;
+  const { kept, caughtUpMs, config, openedMs } = state;
   if (kept.matters.get(NO_QUORUM)?.isOver === false) return;
   const readMs = Math.min(caughtUpMs.commits, caughtUpMs.evidenceRequests);
   let waiting = 0;
-  for (const { heardMs, isSettled, admitted } of kept.detections.values()) {
-    const isOld =
-      heardMs > 0 && !isSettled && readMs - Math.max(heardMs, openedMs) >= config.stallMs;
-    if (isOld && committedMs < heardMs && (admitted || validatorMs < heardMs)) waiting++;
+  for (const detection of kept.detections.values()) {
+    const isOld = readMs - Math.max(detection.heardMs, openedMs) >= config.stallMs;
+    if (isOld && showsStall(state, detection)) waiting++;
   }
   if (waiting === 0) return;
   const seconds = Math.round(config.stallMs / MS_PER_S);
