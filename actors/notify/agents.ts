@@ -5,7 +5,7 @@ import { hex } from '#proto/bytes.ts';
 import { plain } from '#proto/text.ts';
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { type News, raise, settle } from './matters.ts';
-import { type Agent, type Awaited, bound, keep, type State } from './state.ts';
+import { type Agent, type Awaited, bound, drop, keep, type State } from './state.ts';
 
 const AGENTS_MAX = 10_000;
 const AWAITED_MAX = 10_000;
@@ -47,9 +47,24 @@ const newsOf = (event: PolicyAckEvent, name: string): News => {
 const awaitedOf = ({ kept }: State, policyId: string): Awaited =>
   kept.awaited.get(policyId) ?? { heardMs: 0, busMs: 0, answeredBy: [], isChecked: false };
 
+/**
+ * Evicts the oldest entry, but neither the first nor the last policy that waits for its check. The first is checked soonest, and in a
+ * flood none would otherwise be kept for `silentMs`. The last shows every agent that has fallen silent since.
+ */
+const makeRoom = (state: State): void => {
+  const { awaited } = state.kept;
+  if (awaited.size <= AWAITED_MAX) return;
+  const waiting: string[] = [];
+  for (const [id, { heardMs, isChecked }] of awaited) {
+    if (heardMs === 0 || isChecked) return drop(state, 'awaited', id);
+    waiting.push(id);
+    if (waiting.length === 3) return drop(state, 'awaited', waiting[1]!);
+  }
+};
+
 const keepAwaited = (state: State, policyId: string, policy: Awaited): void => {
   keep(state, 'awaited', policyId, policy);
-  bound(state, 'awaited', AWAITED_MAX);
+  makeRoom(state);
 };
 
 /** In a backlog an old acknowledgement is read after newer policies, so the times on the bus must agree. */
