@@ -87,10 +87,14 @@ export const pump = (state: State, fx: Fx): void => {
   }
 };
 
-/** Reports on a recovered channel how many of its messages were dropped. */
+/**
+ * Reports on a recovered channel how many of its messages were dropped. Only one such count waits at a time. With a receiver that is too
+ * slow, each delivery would otherwise add one, until they have pushed all other messages out of the queue.
+ */
 const tellDropped = (state: State, channel: Channel, atMs: number): void => {
   const count = state.kept.dropped.get(channel) ?? 0;
   if (count === 0) return;
+  if (waitingFor(state, channel).some(([, { notice }]) => notice.matter === DROPPED)) return;
   drop(state, 'dropped', channel);
   put(state, channel, {
     id: uuidOf(state.crypto.sha256(utf8(`dropped ${channel} ${atMs}`))),

@@ -2,10 +2,20 @@
 import { expect, test } from 'vitest';
 import { acknowledged, expected } from '#actors/notify/agents.ts';
 import { detected } from '#actors/notify/committee.ts';
+import { type News, raise } from '#actors/notify/matters.ts';
+import type { Notice } from '#actors/notify/notice.ts';
 import type { State } from '#actors/notify/state.ts';
 import { ackWire } from '#proto/wire/ack.ts';
 import { decodeAnomaly } from '#proto/wire/anomaly.ts';
 import { detection, notifier } from './world.ts';
+
+const scan = (severity: number): News => ({
+  kind: 'incident',
+  severity,
+  text: 'a scan',
+  facts: {},
+  sign: 'scan',
+});
 
 /** Detections that no validator commits. */
 const detectMany = (state: State, from: number, count: number): void => {
@@ -56,4 +66,26 @@ test('answers to forgotten policies do not evict all those that a silent agent o
   pass(25_000);
   expect(sent).toMatchObject([{ kind: 'agent-silent', facts: { agent: 'edge-1' } }]);
   expect(state.kept.awaited.size).toBe(10_000);
+});
+
+test('the queue of a receiver that is too slow does not fill up with counts of dropped messages', () => {
+  const { arrive, pass, sending, state, world } = notifier({
+    ...{ queueMax: 10, perMinuteMax: 1000, gatherMs: 0 },
+  });
+  world.isUp = false;
+  const arrived: Notice[] = [];
+  const takeOne = (): void => {
+    arrived.push(sending[0]!.notice);
+    arrive();
+    pass(1000);
+  };
+  for (let k = 0; k < 100; k += 2) {
+    for (const id of [k, k + 1]) raise(state, `incident/${id}`, scan(9), state.latestMs);
+    pass(1000);
+    takeOne();
+  }
+  const incidents = arrived.slice(-20).filter(({ kind }) => kind === 'incident');
+  expect(incidents.length).toBeGreaterThanOrEqual(15);
+  while (sending.length > 0) takeOne();
+  expect(arrived.reduce((sum, { facts }) => sum + Number(facts.total ?? 1), 0)).toBe(100);
 });
