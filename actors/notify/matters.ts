@@ -16,6 +16,8 @@ const POLICIES_MAX = 64;
 const MINUTE_MS = 60_000;
 /** A matter that has not changed for this long is deleted. A later event starts a new matter. */
 const FORGET_MS = 24 * 60 * MINUTE_MS;
+/** A detector reports an ongoing attack more often than this, unless `ensemble.repeatS` was raised. */
+const ONGOING_MS = 15 * MINUTE_MS;
 
 export type News = Pick<Matter, 'kind' | 'severity' | 'text' | 'facts' | 'sign'> & {
   /** The affected policy, for a matter that can cover several. */
@@ -48,13 +50,27 @@ const spareSilence = (matters: Kept['matters']): [string, Matter] | undefined =>
   return silent.find(([, one]) => one.wasLeftOut === true) ?? silent[0];
 };
 
-/** At the limit, evicts a spare silence, the oldest finished matter, or else the least severe. An unreported one is counted in the summary. */
-const makeRoom = (state: State): void => {
+/**
+ * The oldest reported matter that has ended, or else the newest of the least severe. Ongoing attacks are reported in turns, so the oldest
+ * of them comes next. It would be reported as new and evict the one after it, and so on through all of them.
+ */
+const spareDone = (matters: Kept['matters'], atMs: number): [string, Matter] | undefined => {
+  let least: [string, Matter] | undefined;
+  for (const [key, matter] of matters) {
+    if (!isDone(matter)) continue;
+    if (atMs - matter.changedMs > ONGOING_MS) return [key, matter];
+    if (least === undefined || matter.severity <= least[1].severity) least = [key, matter];
+  }
+  return least;
+};
+
+/** At the limit, evicts a spare silence, a reported matter, or else the least severe. An unreported one is counted in the summary. */
+const makeRoom = (state: State, atMs: number): void => {
   const { matters, minute } = state.kept;
   if (matters.size <= MATTERS_MAX) return;
   const [key, matter] =
     spareSilence(matters) ??
-    matters.entries().find(([, one]) => isDone(one)) ??
+    spareDone(matters, atMs) ??
     matters.entries().reduce((least, one) => (one[1].severity < least[1].severity ? one : least));
   drop(state, 'matters', key);
   if (matter.dueMs === 0 || channelsFor(state, matter.severity).length === 0) return;
@@ -77,7 +93,7 @@ export const raise = (state: State, key: string, news: News, atMs: number): void
   }
   matter.dueMs = dueOf(matter, state, atMs);
   keep(state, 'matters', key, matter);
-  makeRoom(state);
+  makeRoom(state, atMs);
 };
 
 /** Ends a matter. Its end is reported only if its beginning was. */

@@ -89,3 +89,33 @@ test('the queue of a receiver that is too slow does not fill up with counts of d
   while (sending.length > 0) takeOne();
   expect(arrived.reduce((sum, { facts }) => sum + Number(facts.total ?? 1), 0)).toBe(100);
 });
+
+test('of more ongoing incidents than are remembered, only the surplus is told again, and no severe one', () => {
+  const { pass, sent, state } = notifier({ gatherMs: 0, perMinuteMax: 1000 });
+  const report = (from: number, to: number): void => {
+    for (let k = from; k < to; k++)
+      raise(state, `incident/${k}`, scan(k === 4999 ? 9 : 3), state.latestMs);
+  };
+  report(0, 5000);
+  for (const matter of state.kept.matters.values()) {
+    Object.assign(matter, { dueMs: 0, toldMs: state.latestMs, toldSign: 'scan' });
+  }
+  report(5000, 5002);
+  pass(2000);
+  expect(sent.splice(0)).toHaveLength(2);
+  report(0, 100);
+  report(4999, 5000);
+  pass(2000);
+  expect(sent).toHaveLength(0);
+});
+
+test('an incident that has ended makes room before one that goes on', () => {
+  const { state } = notifier();
+  const hourAgoMs = state.latestMs - 3_600_000;
+  for (let k = 0; k < 5000; k++) raise(state, `incident/${k}`, scan(k === 1 ? 9 : 3), hourAgoMs);
+  for (const matter of state.kept.matters.values()) {
+    Object.assign(matter, { dueMs: 0, toldMs: hourAgoMs, toldSign: 'scan' });
+  }
+  for (const k of [0, 5000]) raise(state, `incident/${k}`, scan(3), state.latestMs);
+  expect([0, 1].map((k) => state.kept.matters.has(`incident/${k}`))).toEqual([true, false]);
+});
