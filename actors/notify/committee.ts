@@ -43,7 +43,8 @@ const placesOf = (source: string, target: string): string =>
 const incidentOf = ({ kept, config }: State, detection: Detection, atMs: number): string => {
   const { incident, type, facts } = detection;
   if (kept.matters.has(`${INCIDENT}${incident}`)) return incident;
-  for (const [key, { kind, facts: known, changedMs }] of kept.matters) {
+  for (const [key, { kind, facts: known, changedMs, alias }] of kept.matters) {
+    if (alias === incident) return key.slice(INCIDENT.length);
     const isAlike =
       known.type === type && known.source === facts.source && known.target === facts.target;
     if (kind === 'incident' && isAlike && atMs - changedMs < config.repeatMs) {
@@ -55,6 +56,7 @@ const incidentOf = ({ kept, config }: State, detection: Detection, atMs: number)
 
 /** Reports the incident once f+1 validators have committed the detection in the same block. */
 const tellIncident = (state: State, height: string, detection: Detection, atMs: number): void => {
+  const cited = detection.incident;
   detection.incident = incidentOf(state, detection, atMs);
   const { type, severity, facts, incident } = detection;
   const key = `${INCIDENT}${incident}`;
@@ -66,7 +68,8 @@ const tellIncident = (state: State, height: string, detection: Detection, atMs: 
   const text = `${type}${placesOf(String(source), String(target))}, severity ${worst}`;
   const said = { ...facts, type, height: Number(height) };
   const sign = [type, source, target, worst, magnitude].join(' ');
-  raise(state, key, { kind: 'incident', severity: worst, text, facts: said, sign }, atMs);
+  const news = { kind: 'incident', severity: worst, text, facts: said, sign } as const;
+  raise(state, key, cited === incident ? news : { ...news, alias: cited }, atMs);
 };
 
 /**

@@ -19,7 +19,7 @@ const FORGET_MS = 24 * 60 * MINUTE_MS;
 /** A detector reports an ongoing attack more often than this, unless `ensemble.repeatS` was raised. */
 const ONGOING_MS = 15 * MINUTE_MS;
 
-export type News = Pick<Matter, 'kind' | 'severity' | 'text' | 'facts' | 'sign'> & {
+export type News = Pick<Matter, 'kind' | 'severity' | 'text' | 'facts' | 'sign' | 'alias'> & {
   /** The affected policy, for a matter that can cover several. */
   readonly policy?: string;
 };

@@ -78,6 +78,8 @@ export type Matter = {
   toldCount?: number;
   /** Whether the last report was only counted in a summary. Absent if an earlier release made it. */
   wasLeftOut?: boolean;
+  /** The id by which a restarted detector cites the incident. An attack can last longer than that detection is kept. */
+  alias?: string;
 };
 
 export type Minute = {

@@ -119,3 +119,17 @@ test('an incident that has ended makes room before one that goes on', () => {
   for (const k of [0, 5000]) raise(state, `incident/${k}`, scan(3), state.latestMs);
   expect([0, 1].map((k) => state.kept.matters.has(`incident/${k}`))).toEqual([true, false]);
 });
+
+test('an attack that has outlasted a restart of its detector stays one incident after many other detections', () => {
+  const { commit, pass, sent, state } = notifier({ repeatMs: 20_000 });
+  commit(detection(6, { packets: 100 }));
+  pass(10_000);
+  const anew = detection(6, { packets: 101 });
+  commit(anew);
+  detectMany(state, 0, 10_000);
+  // The detector repeats its report a little later than repeatMs, as it does with the defaults.
+  pass(21_000);
+  commit(detection(6, { packets: 102, previous: anew.id }));
+  pass(10_000);
+  expect(sent).toHaveLength(1);
+});
