@@ -57,6 +57,8 @@ export type Changes = {
 export type Ledger = {
   readonly open: Map<string, Anomaly>;
   readonly heights: Map<number, HeightWords>;
+  /** The highest block that was settled and forgotten. */
+  settledHeight: number;
   readonly policies: Map<string, PolicyTrack>;
   /** Reports on anomalies that have not been read from the bus yet, by id, oldest first. */
   readonly early: Map<string, Report[]>;
@@ -87,6 +89,7 @@ const noChanges = (): Changes => ({
 export const newLedger = (): Ledger => ({
   open: new Map(),
   heights: new Map(),
+  settledHeight: 0,
   policies: new Map(),
   early: new Map(),
   finished: new Map(),
@@ -176,6 +179,8 @@ export const sayHeight = (
 ): boolean => {
   const entry = ledger.heights.get(height) ?? { height, words: [], policies: -1 };
   if (!ledger.heights.has(height)) {
+    // The policies of a settled block are forgotten with it, so late reports would make it wait for them for ever.
+    if (height <= ledger.settledHeight) return false;
     ledger.heights.set(height, entry);
     bounded(ledger.heights, HEIGHTS_MAX);
   }
@@ -256,6 +261,7 @@ export const settle = (ledger: Ledger, keepHeights: number): void => {
       tracks.every((track) => track.acked !== '');
     if (height > newest - keepHeights || !settled) continue;
     ledger.heights.delete(height);
+    ledger.settledHeight = Math.max(ledger.settledHeight, height);
     for (const track of tracks) ledger.policies.delete(track.id);
   }
 };

@@ -11,6 +11,7 @@ import {
   settle,
   takeChanges,
   touched,
+  unseenPolicies,
 } from '#actors/feedback/ledger.ts';
 import { NOT_CANARY } from '#proto/ack-codes.ts';
 import { stored } from './host.ts';
@@ -73,4 +74,22 @@ test('of the old policies that no agent answers, only the newest are kept', () =
   settle(ledger, 1);
   expect(ledger.policies.size).toBe(EARLY_MAX);
   expect(ledger.policies.has('p0')).toBe(false);
+});
+
+test('validators whose commits are read late do not make a forgotten block wait for its policy again', () => {
+  const ledger = newLedger();
+  const commit = (height: number, validators: readonly string[]): void => {
+    for (const validator of validators)
+      sayHeight(ledger, height, { validator, said: '', policies: 1 }, 4);
+  };
+  for (const height of [1, 2, 3]) commit(height, ['a', 'b']);
+  for (const height of [2, 3]) {
+    sawPolicy(ledger, `p${height}`, height, 0);
+    sawAck(ledger, `p${height}`, applied, 0);
+  }
+  settle(ledger, 1);
+  for (const height of [1, 2, 3]) commit(height, ['c', 'd']);
+  expect(unseenPolicies(ledger)).toBe(1);
+  sawPolicy(ledger, 'p1', 1, 0);
+  expect(unseenPolicies(ledger)).toBe(0);
 });
