@@ -70,6 +70,12 @@ const raiseWithout = (own: readonly Change[], id: number): number => {
     );
 };
 
+/** A change, its revert, the revert of that, and so on. The change is in force if their number is odd. */
+const withReverts = (changes: readonly Change[], change: Change): readonly Change[] => {
+  const revert = changes.find(({ reverts }) => reverts === change.id);
+  return revert === undefined ? [change] : [change, ...withReverts(changes, revert)];
+};
+
 export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Changes => {
   const all = store.statement<[], Change>(
     `SELECT id, at_ms AS atMs, threat, before, after, cause, reverts FROM threshold_changes
@@ -131,12 +137,13 @@ export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Ch
         const changes = all.all();
         const change = changes.find((one) => one.id === id);
         if (change === undefined) return err(`there is no change ${id}`);
-        const reverted = changes.find(({ reverts }) => reverts === id);
-        if (reverted !== undefined) return err(`change ${reverted.id} has taken it back already`);
+        const chain = withReverts(changes, change);
+        const newest = chain.at(-1)!.id;
+        if (chain.length % 2 === 0) return err(`change ${newest} has taken it back already`);
         const { threat } = change;
         const own = changes.filter((one) => one.threat === threat);
-        const [now, to] = [own.at(-1)!.after, raiseWithout(own, id)];
-        return ok(add.get(atMs, threat, now, to, `${by} has taken back change ${id}`, id)!);
+        const [now, to] = [own.at(-1)!.after, raiseWithout(own, newest)];
+        return ok(add.get(atMs, threat, now, to, `${by} has taken back change ${id}`, newest)!);
       }),
   };
 };

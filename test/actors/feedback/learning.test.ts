@@ -196,6 +196,20 @@ test('an address counts once in a proposal, though one of its incidents was judg
   await host.close();
 });
 
+test('a change that has been restored can be taken back again', async () => {
+  const folder = freshFolder();
+  const host = await detector(folder, incidents(6));
+  await host.say('wrong', 1);
+  await host.scanAt(2);
+  const revert = async (id: string) => (await detection(folder, 'revert', 'x.yaml', id)).said;
+  await revert('1');
+  expect(await revert('2')).toContain('0.7 -> 0.72');
+  expect(await revert('1')).toMatch(/^4 .* 0\.72 -> 0\.7: .* has taken back change 1\n$/);
+  expect(await revert('1')).toContain('change 4 has taken it back already');
+  expect(await revert('2')).toContain('0.7 -> 0.72');
+  await host.close();
+});
+
 test('an action that is not known is named, whatever it is called', async () => {
   const { code, said } = await detection(freshFolder(), 'constructor', 'x.yaml');
   expect([code, said]).toEqual([2, expect.stringContaining('unknown: constructor')]);
