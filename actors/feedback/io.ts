@@ -75,7 +75,8 @@ const writer = (store: Store, marks: Bookmarks, anomalies: AnomalyWriter) => {
      heard_ms = excluded.heard_ms, body = excluded.body`,
   );
   const forget = store.statement<[number]>('DELETE FROM acks WHERE heard_ms < ?');
-  const harm = store.statement<[string, number]>('INSERT OR REPLACE INTO harms VALUES (?, ?)');
+  // A repeated report keeps the time of the first, or it would count as new evidence after a revert.
+  const harm = store.statement<[string, number]>('INSERT OR IGNORE INTO harms VALUES (?, ?)');
   return (changes: Changes, records: readonly Finished[], atMs: number): Missed =>
     store.transaction(() => {
       for (const topic of HEARD) {

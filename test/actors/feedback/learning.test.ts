@@ -7,6 +7,9 @@ import { explain } from '#actors/ensemble/explain/explanation.ts';
 import { anomalySchema } from '#actors/ensemble/explain/known.ts';
 import { explanationText } from '#actors/ensemble/explain/text.ts';
 import { commands } from '#actors/feedback/cli.ts';
+import { openChanges } from '#actors/feedback/learning/changes.ts';
+import { MIGRATIONS, STORE_FILE } from '#actors/feedback/store.ts';
+import { openStore } from '#native/store.ts';
 import { terminal } from '#runtime/cli/terminal.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
@@ -207,6 +210,22 @@ test('a change that has been restored can be taken back again', async () => {
   expect(await revert('1')).toMatch(/^4 .* 0\.72 -> 0\.7: .* has taken back change 1\n$/);
   expect(await revert('1')).toContain('change 4 has taken it back already');
   expect(await revert('2')).toContain('0.7 -> 0.72');
+  await host.close();
+});
+
+test('a report of harm that arrives again does not bring back a proposal that was reverted', async () => {
+  const folder = freshFolder();
+  const judged = incidents(6);
+  const ids = judged.map(({ id }) => id);
+  const host = await detector(folder, judged);
+  await host.hurt(ids, 1);
+  const store = openStore(join(folder, 'feedback', STORE_FILE), { migrations: MIGRATIONS });
+  const changes = openChanges(store);
+  expect(changes.accept('port_scan', thresholds, 'anna', 2).ok).toBe(true);
+  expect(changes.revert(1, 'anna', 3).ok).toBe(true);
+  await host.hurt(ids, 4);
+  expect(changes.proposals(thresholds, 2 * DAY_MS)).toEqual([]);
+  store.close();
   await host.close();
 });
 
