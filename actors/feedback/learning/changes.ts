@@ -2,7 +2,7 @@
 import type { Store } from '#native/store.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { THREATS, type Threat } from '#proto/threats.ts';
-import { evidenceIn } from './evidence.ts';
+import { type Evidence, evidenceIn } from './evidence.ts';
 import { nextRaise, PAUSE_MS, RAISE_MAX, raisedBy } from './raise.ts';
 
 export const CHANGES_TABLE = `
@@ -76,6 +76,31 @@ const withReverts = (changes: readonly Change[], change: Change): readonly Chang
   return revert === undefined ? [change] : [change, ...withReverts(changes, revert)];
 };
 
+/** Follows the operator's name in the cause of an accepted proposal. The store has no other sign of one. */
+const ACCEPTED = ' has accepted: ';
+
+/** The current raise of a threshold, and the evidence since one of its changes was last reverted. */
+const standingOf = (
+  changes: readonly Change[],
+  evidence: Evidence,
+  threat: Threat,
+  atMs: number,
+) => {
+  const own = changes.filter((one) => one.threat === threat);
+  const last = own.at(-1);
+  // A clock that was set back must not pause learning indefinitely.
+  const isPaused = last !== undefined && Math.abs(atMs - last.atMs) < PAUSE_MS;
+  const sinceMs = own.findLast(({ reverts }) => reverts !== null)?.atMs ?? 0;
+  const acceptedMs = own.findLast(({ cause }) => cause.includes(ACCEPTED))?.atMs ?? 0;
+  const said = evidence.said(threat, sinceMs);
+  const hurtUntil = (untilMs?: number): ReturnType<Evidence['hurt']> => {
+    // Each address counts once, and an operator's verdict takes precedence over an agent's figures.
+    const judged = new Set(said.map(({ address }) => address));
+    return evidence.hurt(threat, sinceMs, untilMs).filter(({ address }) => !judged.has(address));
+  };
+  return { before: last?.after ?? 0, isPaused, acceptedMs, said, hurtUntil };
+};
+
 export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Changes => {
   const all = store.statement<[], Change>(
     `SELECT id, at_ms AS atMs, threat, before, after, cause, reverts FROM threshold_changes
@@ -88,28 +113,25 @@ export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Ch
   );
   const evidence = evidenceIn(store);
 
-  /** The current raise of a threshold, and the verdicts since one of its changes was last reverted. */
-  const standing = (threat: Threat, atMs: number) => {
-    const own = all.all().filter((one) => one.threat === threat);
-    const last = own.at(-1);
-    // A clock that was set back must not pause learning indefinitely.
-    const isPaused = last !== undefined && Math.abs(atMs - last.atMs) < PAUSE_MS;
-    const sinceMs = own.findLast(({ reverts }) => reverts !== null)?.atMs ?? 0;
-    const said = evidence.said(threat, sinceMs);
-    return { before: last?.after ?? 0, isPaused, sinceMs, said };
-  };
-
   const step = (threat: Threat, configured: number, atMs: number): Change | undefined => {
-    const { before, isPaused, said } = standing(threat, atMs);
+    const { before, isPaused, acceptedMs, said, hurtUntil } = standingOf(
+      all.all(),
+      evidence,
+      threat,
+      atMs,
+    );
     const move = isPaused ? undefined : nextRaise(said, configured, before);
+    if (move !== undefined && move.to < before) {
+      // The verdicts must also outweigh the harm that an operator has accepted, or they would undo that change a day later.
+      const weighed = nextRaise([...said, ...hurtUntil(acceptedMs)], configured, before);
+      if (weighed === undefined || weighed.to > move.to) return undefined;
+    }
     return move && add.get(atMs, threat, before, move.to, move.cause, null);
   };
 
   const propose = (threat: Threat, configured: number, atMs: number): Proposal | undefined => {
-    const { before, isPaused, sinceMs, said } = standing(threat, atMs);
-    // Each address counts once, and an operator's verdict takes precedence over an agent's figures.
-    const judged = new Set(said.map(({ address }) => address));
-    const hurt = evidence.hurt(threat, sinceMs).filter(({ address }) => !judged.has(address));
+    const { before, isPaused, said, hurtUntil } = standingOf(all.all(), evidence, threat, atMs);
+    const hurt = hurtUntil();
     if (isPaused || hurt.length === 0) return undefined;
     const move = nextRaise([...said, ...hurt], configured, before);
     if (move === undefined || move.to <= before) return undefined;
@@ -129,7 +151,7 @@ export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Ch
       store.transaction(() => {
         const proposal = propose(threat, configured[threat], atMs);
         if (proposal === undefined) return err(`no change of ${threat} is proposed`);
-        const cause = `${by} has accepted: ${proposal.cause}`;
+        const cause = `${by}${ACCEPTED}${proposal.cause}`;
         return ok(add.get(atMs, threat, proposal.before, proposal.after, cause, null)!);
       }),
     revert: (id, by, atMs) =>

@@ -19,7 +19,7 @@ const JUDGED = `
 const HARMED = `
   SELECT ${INCIDENT}, 'wrong' AS word, max(h.at_ms) AS atMs
   FROM harms h CROSS JOIN anomalies a ON a.id = h.anomaly
-  WHERE json_extract(a.body, '$.type') = ? AND h.at_ms > ?
+  WHERE json_extract(a.body, '$.type') = ? AND h.at_ms > ? AND h.at_ms <= ?
     AND NOT EXISTS (SELECT 1 FROM judgements j WHERE j.anomaly = a.id)
   GROUP BY address ORDER BY atMs DESC LIMIT ${ADDRESSES_MAX}`;
 
@@ -32,7 +32,7 @@ export type Evidence = {
   /** All verdicts. An incident that was `expected` was identified correctly, so it is right. */
   verdicts(threat: string): readonly Outcome[];
   /** The incidents whose policies hurt legitimate clients, treated as if they had been judged wrong. */
-  hurt(threat: string, sinceMs: number): readonly Outcome[];
+  hurt(threat: string, sinceMs: number, untilMs?: number): readonly Outcome[];
 };
 
 const outcomeOf = ({ confidence, address, word }: Row): Outcome => ({
@@ -43,10 +43,11 @@ const outcomeOf = ({ confidence, address, word }: Row): Outcome => ({
 
 export const evidenceIn = (store: Pick<Store, 'statement'>): Evidence => {
   const judged = store.statement<[string, without: string | null, number], Row>(JUDGED);
-  const harmed = store.statement<[string, number], Row>(HARMED);
+  const harmed = store.statement<[string, number, number], Row>(HARMED);
   return {
     said: (threat, sinceMs) => judged.all(threat, 'expected', sinceMs).map(outcomeOf),
     verdicts: (threat) => judged.all(threat, null, 0).map(outcomeOf),
-    hurt: (threat, sinceMs) => harmed.all(threat, sinceMs).map(outcomeOf),
+    hurt: (threat, sinceMs, untilMs = Number.MAX_SAFE_INTEGER) =>
+      harmed.all(threat, sinceMs, untilMs).map(outcomeOf),
   };
 };

@@ -229,6 +229,27 @@ test('a report of harm that arrives again does not bring back a proposal that wa
   await host.close();
 });
 
+test('an accepted change outlasts the verdicts that its proposal had weighed, but not new ones', async () => {
+  const folder = freshFolder();
+  const all = Array.from({ length: 40 }, (_, k) => stored(`i${k}`, `198.51.100.${k}`, 0.71));
+  const ids = all.map(({ id }) => id);
+  const host = await detector(folder, all);
+  const confirm = async (some: readonly string[], atMs: number): Promise<void> => {
+    for (const id of some)
+      await host.ask({ kind: 'judge', id, word: 'right', by: '', reason: '' }, atMs);
+  };
+  await confirm(ids.slice(0, 2), 1);
+  await host.hurt(ids.slice(2, 14), 1);
+  expect(await detection(folder, 'accept', 'x.yaml', 'port_scan')).toMatchObject({ code: 0 });
+  const laterMs = Date.now() + 2 * DAY_MS;
+  expect(await host.scanAt(laterMs)).toBe(0.72);
+  // Harm that nobody has accepted cannot hold the threshold up.
+  await host.hurt(ids.slice(14), laterMs);
+  await confirm(ids.slice(2, 5), laterMs);
+  expect(await host.scanAt(laterMs)).toBe(0.7);
+  await host.close();
+});
+
 test('an action that is not known is named, whatever it is called', async () => {
   const { code, said } = await detection(freshFolder(), 'constructor', 'x.yaml');
   expect([code, said]).toEqual([2, expect.stringContaining('unknown: constructor')]);
