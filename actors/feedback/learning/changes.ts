@@ -95,7 +95,9 @@ const standingOf = (
   const said = evidence.said(threat, sinceMs);
   const hurtUntil = (untilMs?: number): ReturnType<Evidence['hurt']> => {
     // Each address counts once, and an operator's verdict takes precedence over an agent's figures.
-    const judged = new Set(said.map(({ address }) => address));
+    const judged = new Set(
+      [...said, ...evidence.verdicts(threat, sinceMs)].map(({ address }) => address),
+    );
     return evidence.hurt(threat, sinceMs, untilMs).filter(({ address }) => !judged.has(address));
   };
   return { before: last?.after ?? 0, isPaused, acceptedMs, said, hurtUntil };

@@ -30,7 +30,7 @@ export type Evidence = {
   /** The verdicts that move a threshold: `right` and `wrong`. */
   said(threat: string, sinceMs: number): readonly Outcome[];
   /** All verdicts. An incident that was `expected` was identified correctly, so it is right. */
-  verdicts(threat: string): readonly Outcome[];
+  verdicts(threat: string, sinceMs?: number): readonly Outcome[];
   /** The incidents whose policies hurt legitimate clients, treated as if they had been judged wrong. */
   hurt(threat: string, sinceMs: number, untilMs?: number): readonly Outcome[];
 };
@@ -46,7 +46,7 @@ export const evidenceIn = (store: Pick<Store, 'statement'>): Evidence => {
   const harmed = store.statement<[string, number, number], Row>(HARMED);
   return {
     said: (threat, sinceMs) => judged.all(threat, 'expected', sinceMs).map(outcomeOf),
-    verdicts: (threat) => judged.all(threat, null, 0).map(outcomeOf),
+    verdicts: (threat, sinceMs = 0) => judged.all(threat, null, sinceMs).map(outcomeOf),
     hurt: (threat, sinceMs, untilMs = Number.MAX_SAFE_INTEGER) =>
       harmed.all(threat, sinceMs, untilMs).map(outcomeOf),
   };

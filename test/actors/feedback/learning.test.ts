@@ -250,6 +250,21 @@ test('an accepted change outlasts the verdicts that its proposal had weighed, bu
   await host.close();
 });
 
+test('an address that is expected is no reason for a proposal when it is reported again', async () => {
+  const folder = freshFolder();
+  const judged = incidents(6);
+  const later = judged.map((one) => ({ ...one, id: `${one.id}-later` }));
+  await (await open(join(folder, 'feedback'), ...later)).close();
+  const host = await detector(folder, judged);
+  await host.say('expected', 1);
+  await host.hurt(
+    later.map(({ id }) => id),
+    2,
+  );
+  expect((await detection(folder, 'thresholds', 'x.yaml')).said).not.toContain('proposed');
+  await host.close();
+});
+
 test('an action that is not known is named, whatever it is called', async () => {
   const { code, said } = await detection(freshFolder(), 'constructor', 'x.yaml');
   expect([code, said]).toEqual([2, expect.stringContaining('unknown: constructor')]);
