@@ -1,7 +1,7 @@
 /** Carries out `detection`: reads and writes the store of feedback, beside a running node or without one. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { openStore } from '#native/store.ts';
+import { openStore, type Store } from '#native/store.ts';
 import type { Result } from '#proto/result.ts';
 import { THREATS, type Threat } from '#proto/threats.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
@@ -33,7 +33,6 @@ const OBJECTS = new Map([
 
 type Site = {
   readonly changes: Changes;
-  readonly evidence: Evidence;
   readonly configured: Thresholds;
   /** The minimum score that an engine needs if all others abstain. */
   readonly loneThreshold: number;
@@ -74,7 +73,7 @@ const show = (io: CliIo, { changes, configured, loneThreshold }: Site, place: st
   return EXIT.ok;
 };
 
-const showCalibration = (io: CliIo, { evidence }: Site): number => {
+const showCalibration = (io: CliIo, evidence: Evidence): number => {
   const calibration = THREATS.flatMap((threat) =>
     calibrationOf(evidence.verdicts(threat)).map((band) => ({ threat, ...band })),
   );
@@ -101,34 +100,42 @@ const tell = (io: CliIo, made: Result<Change, string>, configured: Thresholds): 
   return EXIT.ok;
 };
 
-/** Opens the store that the detector of this topology learns from. */
-const withSite = (io: CliIo, topology: TopologyView, act: (site: Site) => number): number => {
-  const [detector] = actorsOf(topology, 'ensemble');
+/** Opens the store of this node's feedback. */
+const withStore = (io: CliIo, topology: TopologyView, act: (store: Store) => number): number => {
   const [keeper] = actorsOf(topology, 'feedback');
-  if (detector === undefined || keeper === undefined) {
-    return failure(io, 'this topology detects nothing: give that of a detector with feedback');
+  if (keeper === undefined) {
+    return failure(io, 'this node keeps no verdicts: name one that runs the actor feedback');
   }
-  const { thresholds: configured, loneThreshold } = detector.config as {
-    readonly thresholds: Thresholds;
-    readonly loneThreshold: number;
-  };
   const file = join(folderAt(topology.node.dataDir, keeper.path), STORE_FILE);
   if (!existsSync(file)) return failure(io, `there is no ${file}: this node has never run here`);
   try {
     const store = openStore(file, { migrations: MIGRATIONS, checked: false });
     try {
-      return act({
-        changes: openChanges(store),
-        evidence: evidenceIn(store),
-        configured,
-        loneThreshold,
-      });
+      return act(store);
     } finally {
       store.close();
     }
   } catch (fault) {
     return failure(io, (fault as Error).message);
   }
+};
+
+const NOT_LEARNING =
+  'this node learns no thresholds: that needs the actors ensemble and feedback on one node; otherwise a detector uses the thresholds in its settings';
+
+/** Opens the store that the detector of this node learns from. */
+const withSite = (io: CliIo, topology: TopologyView, act: (site: Site) => number): number => {
+  const [detector] = actorsOf(topology, 'ensemble');
+  if (detector === undefined || actorsOf(topology, 'feedback').length === 0) {
+    return failure(io, NOT_LEARNING);
+  }
+  const { thresholds: configured, loneThreshold } = detector.config as {
+    readonly thresholds: Thresholds;
+    readonly loneThreshold: number;
+  };
+  return withStore(io, topology, (store) =>
+    act({ changes: openChanges(store), configured, loneThreshold }),
+  );
 };
 
 /** Resolves to the exit code. `command` provides the usage text for invalid arguments. */
@@ -153,8 +160,10 @@ export const run = async (
   const { set = [] } = parsed.value.options;
   const topology = await io.topology(file, set);
   if (topology === undefined) return EXIT.configuration;
+  if (action === 'calibration') {
+    return withStore(io, topology, (store) => showCalibration(io, evidenceIn(store)));
+  }
   return withSite(io, topology, (site) => {
-    if (action === 'calibration') return showCalibration(io, site);
     const { changes, configured } = site;
     const by = operatorName();
     if (action === 'revert') {

@@ -40,21 +40,23 @@ const detector = async (folder: string, judged: ReturnType<typeof incidents>) =>
   return { ...actor, say, scanAt };
 };
 
-const detection = async (folder: string, ...args: string[]) => {
+const FEEDBACK = { actor: 'feedback', path: 'feedback' };
+const ENSEMBLE = { actor: 'ensemble', path: 'ensemble', config: config.parse({}) };
+
+const detectionAt = async (actors: readonly object[], folder: string, ...args: string[]) => {
   let said = '';
   const into = {
     write: (text: string) => {
       said += text;
     },
   };
-  const actors = [
-    { actor: 'ensemble', path: 'ensemble', config: config.parse({}) },
-    { actor: 'feedback', path: 'feedback' },
-  ];
   const topology = { node: { name: 'n', dataDir: folder }, actors } as unknown as TopologyView;
   const console = { ...terminal({ out: into, err: into }, false), topology: async () => topology };
   return { code: await commands.detection.run(args, console), said };
 };
+
+const detection = (folder: string, ...args: string[]) =>
+  detectionAt([ENSEMBLE, FEEDBACK], folder, ...args);
 
 test('a threshold moves one step a day, and only that of the threat', async () => {
   const host = await detector(freshFolder(), incidents(6));
@@ -263,6 +265,21 @@ test('an address that is expected is no reason for a proposal when it is reporte
   );
   expect((await detection(folder, 'thresholds', 'x.yaml')).said).not.toContain('proposed');
   await host.close();
+});
+
+test('the center of several sites shows its calibration, and says why it has no thresholds', async () => {
+  const folder = freshFolder();
+  const host = await detector(folder, incidents(8));
+  await host.say('wrong', 1);
+  await host.close();
+  expect(await detectionAt([FEEDBACK], folder, 'calibration', 'x.yaml')).toEqual({
+    ...{ code: 0, said: expect.stringContaining('0 of 8 were right') },
+  });
+  for (const actor of [FEEDBACK, ENSEMBLE]) {
+    expect(await detectionAt([actor], folder, 'thresholds', 'x.yaml')).toEqual({
+      ...{ code: 1, said: expect.stringContaining('uses the thresholds in its settings') },
+    });
+  }
 });
 
 test('an action that is not known is named, whatever it is called', async () => {
