@@ -4,6 +4,7 @@ import { crypto } from '#native/crypto.ts';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { LOGIN_DOUBT } from '#proto/flow-batch.ts';
 import type { Json } from '#proto/json.ts';
+import type { PolicyRule } from '#proto/policy.ts';
 import { derivePolicy } from '#proto/policy-derivation.ts';
 import { THREATS } from '#proto/threats.ts';
 import { ACCUSERS_MIN } from '../incident.ts';
@@ -98,11 +99,25 @@ const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
 };
 
 /** Derives the policy as the chain does, but ignores the limits on confidence and time, which do not depend on the address. */
-const answerTo = (payload: AnomalyPayload, spoofable: boolean): string | undefined => {
+const ruleFor = (payload: AnomalyPayload, spoofable: boolean): PolicyRule | undefined => {
   const derived = derivePolicy({ id: '', payload: { ...payload, spoofable } }, ANY_TIME, 0, crypto);
-  if (!derived.ok) return undefined;
-  const { action, target } = derived.value;
-  return `${action} ${target.ips?.join(', ') ?? ''}`;
+  return derived.ok ? derived.value : undefined;
+};
+
+const addressOf = (rule: PolicyRule | undefined): string => rule?.target.ips?.join(', ') ?? '';
+
+/** `suppressed` is the reason for which the chain made no policy. The same reason may rule out the other policy too. */
+const answerTo = (
+  payload: AnomalyPayload,
+  spoofable: boolean,
+  suppressed: string,
+): string | undefined => {
+  const rule = ruleFor(payload, spoofable);
+  if (rule === undefined || suppressed === 'low-confidence') return undefined;
+  const isProtected = suppressed === 'never-block' || suppressed === 'allowed';
+  if (isProtected && addressOf(rule) === addressOf(ruleFor(payload, payload.spoofable)))
+    return undefined;
+  return `${rule.action} ${addressOf(rule)}`;
 };
 
 /** Further reasons that may have prevented a drop; see `isDroppable`. */
@@ -135,8 +150,14 @@ const doubtOf = (payload: AnomalyPayload, evidence: Json, whose: string): string
     : `${whose} address may be spoofed or shared${furtherDoubt(payload, evidence)}`;
 };
 
-const otherAddress = (payload: AnomalyPayload, evidence: Json): readonly string[] => {
-  const [sure, doubtful] = [answerTo(payload, false), answerTo(payload, true)];
+const otherAddress = (
+  payload: AnomalyPayload,
+  evidence: Json,
+  suppressed: string,
+): readonly string[] => {
+  const [sure, doubtful] = [false, true].map((spoofable) =>
+    answerTo(payload, spoofable, suppressed),
+  );
   if (sure === doubtful || isStorm(payload)) return [];
   if (!payload.spoofable) {
     return [
@@ -172,13 +193,17 @@ const notPassed = (evidence: Json): Alternatives => {
   return { texts, missing: [] };
 };
 
-/** `evidence` is null where it is not known. */
-export const alternativesOf = (payload: AnomalyPayload, evidence: Json): Alternatives => {
+/** `evidence` is null where it is not known. `suppressed` is the chain's reason for making no policy, if it has one. */
+export const alternativesOf = (
+  payload: AnomalyPayload,
+  evidence: Json,
+  suppressed = '',
+): Alternatives => {
   const parts = [
     withoutOne(payload, evidence),
     otherAccusers(payload, evidence),
     ...(evidence === null ? [] : [notPassed(evidence)]),
-    { texts: otherAddress(payload, evidence), missing: [] },
+    { texts: otherAddress(payload, evidence, suppressed), missing: [] },
   ];
   return {
     texts: parts.flatMap(({ texts }) => texts),

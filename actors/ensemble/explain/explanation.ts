@@ -185,7 +185,9 @@ export const explain = (known: Known, site: Site | undefined): Explanation => {
       ]
     : [];
   const alternatives =
-    payload === undefined ? { texts: [], missing: [] } : alternativesOf(payload, evidence);
+    payload === undefined
+      ? { texts: [], missing: [] }
+      : alternativesOf(payload, evidence, anomaly?.chain?.suppressed);
   return {
     ...{ id, kind, headline: headlineOf(known) },
     seen: payload === undefined ? null : seenOf(payload, evidence),

@@ -53,3 +53,16 @@ test('a source can be blocked again when its allowance has ended', async () => {
   const anomaly = anomalyOf('port_scan', { policy: null, suppressed: 'allowed' });
   expect(await textOf(anomaly, allowing(false))).toContain(BLOCK);
 });
+
+test.each(['never-block', 'allowed', 'low-confidence'])(
+  'after a refusal as %s, no policy is said to have been possible for the same address',
+  async (suppressed) => {
+    for (const threat of ['port_scan', 'brute_force', 'malware_c2'] as const) {
+      const text = await textOf(anomalyOf(threat, { policy: null, suppressed }));
+      expect(text).not.toContain('the policy would have been');
+    }
+    const flood = await textOf(anomalyOf('dos', { policy: null, suppressed }));
+    const other = 'the policy would have been rate_limit 192.0.2.10 instead of none';
+    expect(flood.includes(other)).toBe(suppressed !== 'low-confidence');
+  },
+);
