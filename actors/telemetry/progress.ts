@@ -18,7 +18,7 @@ export const progressOf = (now: () => number, keep: (mark: TableMark) => void): 
   let count = 0;
   let savedMs = 0;
   const save = (): void => {
-    if (stream === undefined || count === 0) return;
+    if (stream === undefined || (count === 0 && stream.isMarkedAtOnce !== true)) return;
     keep(stream.mark());
     savedMs = now();
   };

@@ -34,6 +34,8 @@ export type Reading = {
     judged(): void;
     /** The position after all analysed batches. */
     mark(): TableMark;
+    /** The position is valid, and worth saving, even before a batch has been analysed. */
+    readonly isMarkedAtOnce?: boolean;
   };
 };
 

@@ -239,6 +239,8 @@ export const logReading = (
         work.judgedUs = flows.at(-1)?.lastUs ?? work.judgedUs;
       },
       mark: () => markOf(work, mark),
+      // Without a position, the next run would begin with the file that is the log by then.
+      isMarkedAtOnce: true,
     },
     close: () => {
       closed.abort();

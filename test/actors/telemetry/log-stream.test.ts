@@ -255,3 +255,28 @@ test('a cause of malformed lines is logged again after an hour, although the log
   reading.close();
   expect(warnings).toEqual([1, 1, 2]);
 });
+
+test('a log is not skipped if it is rotated after a first run that has analysed nothing', async () => {
+  const folder = logFolder();
+  const log = path.join(folder, 'conn.log');
+  let nowMs = T * 1e3;
+  const clock = (): number => {
+    nowMs += 10_000;
+    return nowMs;
+  };
+  const firstBatch = async (): Promise<readonly number[]> => {
+    const reader = await telemetryReader(folder, { kind: 'zeek', path: log }, undefined, clock);
+    let names: readonly number[] = [];
+    await reader.read((step) => {
+      names = namesIn(step);
+      return names.length > 0 ? 'stop' : 'on';
+    });
+    await reader.adapter.close?.();
+    return names;
+  };
+  writeFileSync(log, jsonLines([refused(1, 0)]));
+  expect(await firstBatch()).toEqual([1]);
+  rotate(log, 1, 'rename');
+  appendFileSync(log, jsonLines([refused(2, 1)]));
+  expect(await firstBatch()).toContain(1);
+});
