@@ -34,6 +34,8 @@ export type Series = {
   between?: number;
   /** The newest call was too large for a beacon, or went to a popular server. */
   isHarmless?: boolean;
+  /** The result of `isPartOfPolling`, which searches all series and is therefore asked once. */
+  isPartOfPolling?: boolean;
 };
 
 export type Callbacks = {
@@ -146,6 +148,36 @@ const hiddenRhythmOf = ({ atS }: Series): Spread | undefined => {
     (gap) => gap >= SHORTEST * spread.median && gap <= LONGEST * spread.median,
   );
   return isBounded && spread.share <= HIDDEN_SPREAD_MAX ? spread : undefined;
+};
+
+/** Programs vary their timers by up to a fifth, so that their installations do not all call at once. */
+const TIMER_SPREAD_MAX = 0.1;
+
+const isSameSize = (some: readonly number[], others: readonly number[]): boolean =>
+  Math.abs(medianOf(some) - medianOf(others)) <= HIDDEN_SIZE_SPREAD_MAX * medianOf(some);
+
+/**
+ * Whether the series and the host's equal calls to other addresses follow one timer. A program that polls a name with several
+ * addresses reaches each after a random number of intervals. No such gap is short, and sooner or later forty in a row are not long
+ * either, so they look as if they were drawn between two bounds.
+ */
+const isPartOfPolling = (
+  { settled }: Kept<Series>,
+  series: Series,
+  { source, target, toPort }: Contact,
+): boolean => {
+  const [port, portAt] = [String(toPort), source.length + target.length];
+  const alike = settled.values.filter((other, slot) => {
+    const key = settled.keys[slot]!;
+    if (!key.startsWith(source) || key.slice(portAt) !== port) return false;
+    return (
+      isSameSize(series.upBytes, other.upBytes) && isSameSize(series.downBytes, other.downBytes)
+    );
+  });
+  // Each series keeps only its newest calls, so older ones would have holes between them.
+  const atS = alike.flatMap((one) => one.atS).sort((a, b) => a - b);
+  const rhythm = rhythmOf({ atS: atS.slice(-CALLS_KEPT) });
+  return rhythm !== undefined && rhythm.share <= TIMER_SPREAD_MAX;
 };
 
 /** Connections within a second count as one call, which gives any steady stream of them a rhythm of little more than a second. */
@@ -274,6 +306,10 @@ export const listen = (
   if (plain === undefined && sizeSpread > HIDDEN_SIZE_SPREAD_MAX) return undefined;
   const isStranger = (contact.clues & (CLUE.lone | CLUE.numbered)) !== 0;
   if (!isStranger && isStream(series, gapS)) return undefined;
+  if (!isStranger && plain === undefined) {
+    series.isPartOfPolling ??= isPartOfPolling(callbacks.series, series, contact);
+    if (series.isPartOfPolling) return undefined;
+  }
   host.beaconS = contact.beganS;
   const calls = series.atS.length;
   if (calls >= SUSPECT_CALLS) suspect(host, 'callbacks', series.sinceS);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/math/config.ts';
 import { type Accusation, judgeHabits, newHabits } from '#actors/math/habits/habits.ts';
+import { random } from '#actors/telemetry/synthetic/random.ts';
 import { CLUE } from '#proto/clues.ts';
 import { FLOW_MARK } from '#proto/flow-batch.ts';
 import { newLru, sizeOf } from '#proto/lru.ts';
@@ -44,6 +45,44 @@ test('forty calls with gaps that were drawn between two bounds are accused, and 
   expect(called(gaps)[0]).toMatchObject({ subject: 39, threat: 'malware_c2' });
   expect(called([...gaps, 300])).toEqual([]);
   expect(called([...gaps, 1.5])).toEqual([]);
+});
+
+/** The numbers of calls from one at MASTER to the next, which happen to be neither equal nor large. */
+const TURNS = [4, 1, 6, 3, 8, 5, 4, 1, 3, 5, 2, 7, 4];
+
+/** A program that sleeps for `sleepsS` in turn, and calls MASTER or one of five other addresses. */
+const amongAddresses = (sleepsS: readonly number[], others: Partial<Flow> = {}): Flow[] => {
+  const rng = random(1);
+  const other = () => ({ to: `198.51.100.${rng.between(1, 5)}`, ...others });
+  const places = [...TURNS, ...TURNS, ...TURNS, ...TURNS].flatMap((count) => [
+    { to: MASTER },
+    ...Array.from({ length: count - 1 }, other),
+  ]);
+  let atS = 0;
+  return places.map((place, i) => {
+    atS += sleepsS[i % sleepsS.length]!;
+    return { atS, ...place };
+  });
+};
+
+const isMasterAccused = (flows: readonly Flow[]): boolean =>
+  judge(flows).some(({ subject }) => flows[subject]?.to === MASTER);
+
+test.each([[[15]], [[15, 17, 16, 18, 15.5]]])(
+  'a program that polls any of several addresses after %j seconds hides no rhythm',
+  (sleepsS) => {
+    expect(judge(amongAddresses(sleepsS))).toEqual([]);
+  },
+);
+
+test.each([
+  ['its sleeps are random', amongAddresses([9, 22, 12, 19, 15, 10, 21])],
+  ['they get other messages', amongAddresses([15], { up: 700 })],
+  ['they are called on another port', amongAddresses([15], { port: 8443 })],
+  ['another host calls them', amongAddresses([15], { from: '10.0.0.21' })],
+  ['the server is a stranger', amongAddresses([15]).map((one) => ({ ...one, clues: CLUE.lone }))],
+])('calls to other addresses do not excuse a beacon if %s', (_, flows) => {
+  expect(isMasterAccused(flows)).toBe(true);
 });
 
 test.each([
