@@ -70,6 +70,8 @@ export type Turn = {
   lastAnswerBytes: number;
   /** The size of a TLS client's first segment, which is included in `initiatorBytes`. */
   helloBytes: number;
+  /** If the packet begins a turn of a TLS client after its hello, the number of that turn; otherwise 0. */
+  tlsTurn: number;
   /** An SSH login succeeded, or a login of any protocol may have succeeded in segments that the sensor missed. */
   gotIn: boolean;
   /** An SSH login was actually seen to succeed. */
@@ -120,6 +122,7 @@ export const newTurn = (): Turn => ({
   answerBytes: 0,
   lastAnswerBytes: 0,
   helloBytes: 0,
+  tlsTurn: 0,
   gotIn: false,
   isLoginSeen: false,
   isBeforeLogin: false,
@@ -137,6 +140,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
+  turn.tlsTurn = 0;
 };
 
 /** Whether the conversation uses HTTP or TLS. */
