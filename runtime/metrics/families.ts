@@ -106,7 +106,6 @@ export const familiesOf = (snapshot: MetricsSnapshot): readonly Family[] => {
     ...table('actor', OF_ACTOR, actors, ofPath),
     waiting(snapshot),
     handling(actors),
-    ...ofCores(actors),
     ...table('thread', OF_THREAD, threads, ({ thread }) => ({ thread: String(thread) })),
     single('gauge', 'spare_threads_ready', 'Threads that could replace a dead one.', sparesReady),
     single('gauge', 'slabs_free', 'Slabs of shared memory that nobody holds.', slabsFree),
@@ -117,6 +116,8 @@ export const familiesOf = (snapshot: MetricsSnapshot): readonly Family[] => {
       points: byReason.map(([reason, value]) => ({ labels: { reason }, value })),
     },
     ...runtime,
+    // These come last, so that the runtime's metrics keep their names if an actor's are the same.
+    ...ofCores(actors),
   ];
   return all.filter(({ points }) => points.length > 0);
 };

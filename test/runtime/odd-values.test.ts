@@ -7,6 +7,7 @@ import { logLine } from '#runtime/cli/event-log.ts';
 import { address, type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
 import { redact } from '#runtime/topology/secrets.ts';
 import { until } from '#test/kit/actors/system.ts';
+import { parseExposition } from '#test/kit/api/exposition.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
 const folder = temporaryFolder('odd-values-');
@@ -169,4 +170,28 @@ test('a message without a kind that an io delivers after its end is a dead lette
   );
   const isLetter = (event: RuntimeEvent) => event.kind === 'dead' && event.letter.path === 'late';
   expect(await until(() => seen.find(isLetter))).toMatchObject({ letter: { kind: 'undefined' } });
+});
+
+test('metrics whose names are the same to Prometheus all appear in a valid scrape', async () => {
+  await run(
+    'alike',
+    `fx.emit('GET /a-b', 101);
+    fx.emit('GET /a/b', 102);
+    fx.emit('jobs', 103);
+    fx.gauge('jobs_total', 104);
+    fx.emit('wait_seconds', 105);
+    fx.gauge('wait_seconds_sum', 106);
+    fx.emit('in-put_bytes', 107);
+    fx.emit('in.put_bytes', 108);
+    fx.log('info', 'done');`,
+  );
+  await until(() => linesOf('alike')[0]);
+  const metrics = parseExposition(system.metricsText());
+  const samples = [...metrics.values()].flatMap((metric) => [...metric.samples]);
+  const own = samples.filter(([key]) => /^cybermesh_a_.*"alike"/.test(key));
+  const values = own.flatMap(([, value]) => (value > 100 ? value : []));
+  expect(values.sort()).toEqual([101, 102, 103, 104, 105, 106, 107, 108]);
+  expect(new Set(own.map(([key]) => key)).size).toBe(own.length);
+  expect(own).toContainEqual(['cybermesh_a_GET__a_b_total{actor="alike"}', 101]);
+  expect(own.filter(([key]) => key.includes('le="256"'))).toHaveLength(2);
 });
