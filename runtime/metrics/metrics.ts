@@ -7,7 +7,9 @@ import { BOUNDS_MAX, boundsOf } from './bounds.ts';
 
 const ENTRIES_MAX = 256;
 const VALUES_MAX = 8704;
-const NAME_BYTES = 56;
+const NAME_LENGTH_MAX = 56;
+/** Names are stored as UTF-16, so that the limit is the same in every script. */
+const NAME_BYTES = 2 * NAME_LENGTH_MAX;
 const ENTRY_BYTES = NAME_BYTES + 8;
 const HEADER_BYTES = 64;
 
@@ -68,10 +70,9 @@ const readEntries = (m: ReturnType<typeof layout>): readonly Entry[] => {
   const used = Atomics.load(m.used, 0);
   for (let k = entries.length; k < used; k++) {
     const bytes = m.names.slice(k * ENTRY_BYTES, k * ENTRY_BYTES + NAME_BYTES);
-    const end = bytes.indexOf(0);
     const word = (k * ENTRY_BYTES + NAME_BYTES) / 4;
     entries.push({
-      name: Buffer.from(bytes.subarray(0, end < 0 ? NAME_BYTES : end)).toString('latin1'),
+      name: Buffer.from(bytes).toString('utf16le').split('\0', 1)[0]!,
       kind: KINDS[m.info[word]!]!,
       at: m.info[word + 1]!,
     });
@@ -102,10 +103,10 @@ export const writeMetrics = (memory: SharedArrayBuffer): MetricsWriter => {
     const entry = m.used[0]!;
     const at = m.used[1]!;
     const size = kind === 'distribution' ? DISTRIBUTION_VALUES : 1;
-    if (name.length > NAME_BYTES || entry === ENTRIES_MAX || at + size > VALUES_MAX) {
+    if (name.length > NAME_LENGTH_MAX || entry === ENTRIES_MAX || at + size > VALUES_MAX) {
       throw new RangeError(`metric ${name}: at most 256 names of 56 letters an actor`);
     }
-    m.names.set(Buffer.from(name, 'latin1'), entry * ENTRY_BYTES);
+    m.names.set(Buffer.from(name, 'utf16le'), entry * ENTRY_BYTES);
     const word = (entry * ENTRY_BYTES + NAME_BYTES) / 4;
     m.info[word] = KINDS.indexOf(kind);
     m.info[word + 1] = at;

@@ -30,6 +30,13 @@ test('a new writer goes on with what the old one counted', () => {
   expect(readMetrics(m).counters).toEqual({ n: 2, other: 1 });
 });
 
+test('a name in any script is read as it was written, also by the next incarnation', () => {
+  const m = memory();
+  const names = ['größe', 'заказы', 'orders_東京', 'orders_一', 'я'.repeat(56)];
+  for (const name of [...names, ...names]) writeMetrics(m).emit(name, 1);
+  expect(readMetrics(m).counters).toEqual(Object.fromEntries(names.map((name) => [name, 2])));
+});
+
 test('quantiles are within a tenth of the true ones', () => {
   fc.assert(
     fc.property(
