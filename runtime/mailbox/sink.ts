@@ -15,6 +15,7 @@ import type {
   ServiceKey,
   SystemEvent,
 } from '../actor.ts';
+import { storedName } from '../metrics/metrics.ts';
 import { thrownText } from '../system/as-error.ts';
 import type { StartedLine } from '../system/thread.ts';
 import { parseTraceparent } from '../trace/context.ts';
@@ -234,11 +235,11 @@ export class Sink {
   }
 
   emit(name: string, value: number): void {
-    this.mailbox.metrics.emit(name, value);
+    this.mailbox.metrics.emit(storedName(name), value);
   }
 
   gauge(name: string, value: number): void {
-    this.mailbox.metrics.gauge(name, value);
+    this.mailbox.metrics.gauge(storedName(name), value);
   }
 
   signal(event: SystemEvent): void {

@@ -84,6 +84,25 @@ const readEntries = (m: ReturnType<typeof layout>): readonly Entry[] => {
 const DISTRIBUTED = /_(seconds|ratio|bytes)$/;
 export const isDistributed = (name: string): boolean => DISTRIBUTED.test(name);
 
+/** Names that the runtime itself writes into an actor's metrics. */
+export const OF_RUNTIME: ReadonlySet<string> = new Set([
+  'messages',
+  'handling_seconds',
+  'mailbox_depth_max',
+  'suspended',
+]);
+const APART = 'actor:';
+
+/** An actor may choose one of the runtime's names for a metric, which is then stored under another. */
+export const storedName = (given: string): string =>
+  OF_RUNTIME.has(given) ? APART + given : given;
+
+/** The reverse of `storedName`. */
+export const givenName = (stored: string): string => {
+  const rest = stored.slice(APART.length);
+  return stored.startsWith(APART) && OF_RUNTIME.has(rest) ? rest : stored;
+};
+
 export type MetricsWriter = {
   count(name: string, by: number): void;
   gauge(name: string, value: number): void;

@@ -11,7 +11,14 @@ import type { Population } from '../system/population.ts';
 import type { Facts } from '../system/record.ts';
 import type { Beat } from '../system/thread.ts';
 import type { Family } from './family.ts';
-import { type Counts, type Distribution, readCounts, readMetrics } from './metrics.ts';
+import {
+  type Counts,
+  type Distribution,
+  givenName,
+  OF_RUNTIME,
+  readCounts,
+  readMetrics,
+} from './metrics.ts';
 import type { Snapshot } from './snapshot.ts';
 
 export type ActorNumbers = {
@@ -52,12 +59,12 @@ export type MetricsSnapshot = {
 };
 
 const DEAD = 'dead_letters:';
-/** Names that the runtime itself writes into an actor's metrics. */
-const OWN = new Set(['messages', 'handling_seconds', 'mailbox_depth_max', 'suspended']);
 
 const without = <T>(record: { readonly [name: string]: T }): { [name: string]: T } =>
   Object.fromEntries(
-    Object.entries(record).filter(([name]) => !OWN.has(name) && !name.startsWith(DEAD)),
+    Object.entries(record)
+      .filter(([name]) => !OF_RUNTIME.has(name) && !name.startsWith(DEAD))
+      .map(([name, value]) => [givenName(name), value]),
   );
 
 /** The stand-in of a remote actor runs all the time, so its state says nothing about that actor. */

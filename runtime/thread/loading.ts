@@ -1,7 +1,7 @@
 /** The modules of the actors of a thread, and their settings. */
 import { compile } from '#native/lanes/layout.ts';
 import type { Actor } from '../actor.ts';
-import { type MetricsWriter, writeMetrics } from '../metrics/metrics.ts';
+import { type MetricsWriter, storedName, writeMetrics } from '../metrics/metrics.ts';
 import { placed } from '../own-place.ts';
 import { type ActorPlace, ownPlaceOf } from '../system/directory.ts';
 import { layoutsOf, sendingsOf } from '../system/sendings.ts';
@@ -83,7 +83,7 @@ const load = async (given: Resident, places: readonly ActorPlace[]): Promise<Loa
     throw new TypeError(`${path}: ${change} since the actor first started; restart the program`);
   }
   const metrics = writeMetrics(given.metrics);
-  for (const name of actor.counters ?? []) metrics.count(name, 0);
+  for (const name of actor.counters ?? []) metrics.count(storedName(name), 0);
   return { resident: { ...given, config }, actor: placed(actor, ownPlaceOf(place)), metrics };
 };
 

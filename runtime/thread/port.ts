@@ -1,10 +1,12 @@
 /** What an io adapter is given, bound to its actor. */
+
 import { unixMs } from '#native/clock.ts';
 import type { Custody } from '#native/custody.ts';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import type { IoPort, NodeSettings, SystemView } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
+import { storedName } from '../metrics/metrics.ts';
 import type { MainControl } from '../system/thread.ts';
 
 /** Deadlines of the calls that leave the thread. */
@@ -59,8 +61,8 @@ export const portOf = (
     node: around.node,
     now: unixMs,
     log: (level, text, fields) => mailbox.fx.log(level, text, fields),
-    emit: (name, value) => mailbox.metrics.emit(name, value),
-    gauge: (name, value) => mailbox.metrics.gauge(name, value),
+    emit: (name, value) => mailbox.metrics.emit(storedName(name), value),
+    gauge: (name, value) => mailbox.metrics.gauge(storedName(name), value),
     native: (call) => around.custody.native(call),
     system,
     pool: async <T>(module: URL, task: string, argument: unknown) => {

@@ -195,3 +195,27 @@ test('metrics whose names are the same to Prometheus all appear in a valid scrap
   expect(own).toContainEqual(['cybermesh_a_GET__a_b_total{actor="alike"}', 101]);
   expect(own.filter(([key]) => key.includes('le="256"'))).toHaveLength(2);
 });
+
+test("an actor's metrics may have the names of those that the runtime keeps about it", async () => {
+  await run(
+    'chat',
+    `fx.emit('messages', 500);
+    fx.emit('handling_seconds', 60);
+    fx.gauge('suspended', 1);
+    fx.io('call', (port) => {
+      port.emit('messages', 1);
+      port.gauge('mailbox_depth_max', 99);
+      port.log('info', 'done');
+    });`,
+  );
+  await until(() => linesOf('chat')[0]);
+  const numbers = () => system.metrics().actors.find((one) => one.path === 'chat')!;
+  await until(() => numbers().messages > 0);
+  expect(numbers()).toMatchObject({
+    ...{ messages: 1, suspended: false, handling: { count: 1 } },
+    counters: { messages: 501 },
+    gauges: { suspended: 1, mailbox_depth_max: 99 },
+    distributions: { handling_seconds: { count: 1, sum: 60 } },
+  });
+  expect(numbers().depthMax).toBeLessThan(99);
+});
