@@ -5,7 +5,7 @@
 import { bounded } from '../control/bounded.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import type { OwnPlace } from '../own-place.ts';
-import { errorTexts } from '../system/as-error.ts';
+import { errorTexts, thrownText } from '../system/as-error.ts';
 import { redact } from '../topology/secrets.ts';
 import { textOf } from '../trace/tap.ts';
 import { type Encoded, encodeValue } from './encode.ts';
@@ -119,7 +119,7 @@ const dumped = (mailbox: ActorContext, kind: string, error: unknown): Dump => {
     ...states,
     messages: shown.map(({ message, atMs }) => ({
       atMs,
-      kind: message.kind,
+      kind: thrownText(message.kind), // Nothing checks the messages that an actor sends to itself.
       text: textOf(message),
     })),
   };

@@ -249,7 +249,7 @@ export const hostOf = (
         reason,
         crash: () => {
           const trace = mailbox.out.traceId(); // This is still the trace of the actor's last message.
-          return { ...{ actor, path, reason, kind, trace }, ...thrown(error) };
+          return { ...{ actor, path, reason, kind: thrownText(kind), trace }, ...thrown(error) };
         },
         dump: () => (early === undefined ? dump() : early.dump),
       });

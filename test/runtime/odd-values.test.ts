@@ -15,10 +15,10 @@ const a = address('a', { go: {} });
 const seen: RuntimeEvent[] = [];
 let system: System;
 
-/** Saves the module of an actor that runs `code` when it is told `go`, and logs `own` at any other message. */
+/** Saves the module of an actor that runs `code` when it is told `go`, throws the `fault` of a message, and logs `own` at any other. */
 const moduleOf = (name: string, code: string): string => {
   const file = path.join(folder.path, `${name}.mjs`);
-  const step = `(_, message, fx) => { if (message.kind !== 'go') return fx.log('info', 'own'); ${code} }`;
+  const step = `(_, message, fx) => { if (message.fault) throw message.fault; if (message.kind !== 'go') return fx.log('info', 'own'); ${code} }`;
   const io = '(_, port) => ({ commands: { call: (body) => void body(port) } })';
   const core = `{ init: () => null, step: ${step} }`;
   const actor = `{ self: ${JSON.stringify(a)}, sends: [], io: ${io}, core: ${core} }`;
@@ -218,4 +218,12 @@ test("an actor's metrics may have the names of those that the runtime keeps abou
     distributions: { handling_seconds: { count: 1, sum: 60 } },
   });
   expect(numbers().depthMax).toBeLessThan(99);
+});
+
+test('a crash in an own message whose kind is a symbol is reported, and its thread goes on', async () => {
+  const before = seen.length;
+  await run('symbol', `fx.after(0, { kind: Symbol('tick'), fault: 'out of luck' });`);
+  const event = await until(() => seen.slice(before).find(({ kind }) => kind === 'crash'));
+  expect(event).toMatchObject({ crash: { kind: 'Symbol(tick)', error: 'out of luck' } });
+  expect(system.metrics().actors[0]).toMatchObject({ path: 'neighbour', restarts: 0 });
 });
