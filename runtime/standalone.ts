@@ -72,6 +72,17 @@ const checkHeap = (memoryMb: number | undefined): void => {
   throw new TypeError(`memoryMb: a thread needs at least ${HEAP_MIN_MB} MiB; ${remedy}`);
 };
 
+/** Only values with which no actor could run are refused, because programs that have passed other odd ones must still start. */
+const checkLimits = ({ offHeapMb, flightMessages }: SystemOptions): void => {
+  if (offHeapMb !== undefined && !(offHeapMb > 0)) {
+    const remedy = 'Infinity sets no limit';
+    throw new TypeError(`offHeapMb: expected a number above 0, not ${offHeapMb}; ${remedy}`);
+  }
+  if (flightMessages === Number.POSITIVE_INFINITY) {
+    throw new TypeError('flightMessages: expected the number of messages to keep, not Infinity');
+  }
+};
+
 /** Builds the specification. Defaults are those of a topology, except that a thread's heap has V8's own limit. */
 export const specOf = (options: SystemOptions): SystemSpec => {
   const { name, dataDir, shutdown, controlSocket, kafka, ...above } = options;
@@ -96,6 +107,7 @@ export const specOf = (options: SystemOptions): SystemSpec => {
   };
   const node = parsed(nodeSection, given, 'system');
   checkHeap(rest.memoryMb);
+  checkLimits(options);
   checkPhases(lines, node.shutdown);
   if (kafka !== undefined) parsed(kafkaOptions, kafka, 'kafka');
   const root = withMailboxes(lines, { me: node.name, kafka });

@@ -49,6 +49,10 @@ test.each([
   [{ children: [{ name: 'A', module: '' }] }, /^A: .*name/s],
   [{ children: [{ name: 'g', children: [{ name: 'a', module: '', shutdownMs: -1 }] }] }, /^g\.a: /],
   [{ children: [], shutdown: [] }, /^system: .*shutdown/s],
+  [{ children: [], offHeapMb: Number.NaN }, /^offHeapMb: .*not NaN.*Infinity/],
+  [{ children: [], offHeapMb: 0 }, /^offHeapMb: .*not 0/],
+  [{ children: [], offHeapMb: null as never }, /^offHeapMb: .*not null/],
+  [{ children: [], flightMessages: Number.POSITIVE_INFINITY }, /^flightMessages: .*not Infinity/],
   [{ children: [], memoryMb: 0 }, /^memoryMb: .*at least 8.*leave it out/],
   [
     { children: [{ name: 'a', module: '', phase: 'upload' }] },
