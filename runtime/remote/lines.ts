@@ -47,7 +47,8 @@ export const openLines = async (
       return [name, new Line(name, stage, write)] as const;
     }),
   );
-  const absences = new Absences(me, listening, (text) => stage.log('warn', text));
+  const isRestarted = others.some(({ name }) => stage.incarnation(stage.programOf(name)) > 0);
+  const absences = new Absences(me, listening, isRestarted, (text) => stage.log('warn', text));
   const miss = (): void => {
     for (const node of others) {
       if (lines.get(node.name)!.wasUp || ground.shell.stopped) continue;

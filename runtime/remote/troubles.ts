@@ -48,8 +48,13 @@ const DIAL_CAUSES: { readonly [code: string]: string } = {
 };
 
 /** `fault` is the error of the last attempt, or undefined while the first attempt is in progress. */
-export const notReachedText = ({ name, address }: Node, fault: unknown): string => {
-  const start = `${name} has not been reached yet at ${address}`;
+export const notReachedText = (
+  { name, address }: Node,
+  fault: unknown,
+  isRestarted = false,
+): string => {
+  const when = isRestarted ? 'since the network thread restarted,' : 'yet';
+  const start = `${name} has not been reached ${when} at ${address}`;
   if (!(fault instanceof Error)) return start;
   if (fault.name === 'TimeoutError' || fault.name === 'AbortError') return `${start}: ${NO_ANSWER}`;
   const { code = '' } = fault as NodeJS.ErrnoException;
@@ -63,10 +68,18 @@ export class Absences {
   private readonly faults = new Map<string, unknown>();
   private readonly unexplained = new Map<string, Node>();
   private readonly warn: (text: string) => void;
+  /** An earlier network thread has run, which may have been connected to the others for long. */
+  private readonly isRestarted: boolean;
   /** A problem with this node's own address that has not been logged yet. */
   private own: string | undefined;
 
-  constructor(me: string, { given, address, isHidden }: Listening, warn: (text: string) => void) {
+  constructor(
+    me: string,
+    { given, address, isHidden }: Listening,
+    isRestarted: boolean,
+    warn: (text: string) => void,
+  ) {
+    this.isRestarted = isRestarted;
     this.warn = warn;
     const cause = `${given} is ${address} on its own machine; set nodes.${me}.listen`;
     this.own = isHidden ? `other machines cannot reach ${me}, because ${cause}` : undefined;
@@ -75,12 +88,12 @@ export class Absences {
   failed(name: string, fault: unknown): void {
     this.faults.set(name, fault);
     const node = this.unexplained.get(name);
-    if (this.unexplained.delete(name)) this.warn(notReachedText(node!, fault));
+    if (this.unexplained.delete(name)) this.warn(notReachedText(node!, fault, this.isRestarted));
   }
 
   missed(node: Node): void {
     if (!this.faults.has(node.name)) this.unexplained.set(node.name, node);
-    this.warn(notReachedText(node, this.faults.get(node.name)));
+    this.warn(notReachedText(node, this.faults.get(node.name), this.isRestarted));
     if (this.own !== undefined) this.warn(this.own);
     this.own = undefined;
   }

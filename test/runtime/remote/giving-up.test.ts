@@ -54,6 +54,7 @@ test('a significant actor that ends its node by finishing has ended permanently 
 test('whoever watches an actor on a node that never comes hears of it, and the death of the network thread is no failure of that actor', async () => {
   const strict = { intensity: { restarts: 0 }, restart: 'temporary' } as const;
   const verdicts: string[] = [];
+  const said: string[] = [];
   const children = [
     ...[line('watcher', 'home'), line('far', 'away')],
     { ...strict, name: 'remote', children: [line('r', 'away')] },
@@ -62,16 +63,21 @@ test('whoever watches an actor on a node that never comes hears of it, and the d
   const begin = await nodesOf(['home', 'away']);
   const home = await begin('home', { children, unreachableMs: 1_000 }, (event) => {
     if (event.kind === 'escalated' || event.kind === 'ended') verdicts.push(event.path);
+    if (event.kind === 'log') said.push(event.text);
   });
   await run(home, 'watcher', ({ fx, to }) => fx.watch(to('far'), { kind: 'ended' }));
   await counted(home, 'watcher', 'ended_unreachable', 1);
 
   await run(home, 'mixed.l', fall);
   await until(() => verdicts.includes('mixed.l'));
+  expect(said.splice(0)).toContainEqual(expect.stringMatching(/^away has not been reached yet/));
   await home.kill('nodes.away');
   await until(() => numbersOf(home, 'far')!.restarts === 1);
   expect(verdicts).toEqual(['mixed', 'mixed.l']);
   for (const path of ['remote.r', 'mixed.r']) {
     await until(() => numbersOf(home, path)!.restarts === 1);
   }
+  // The new thread cannot know whether the old one had reached that node.
+  const missed = await until(() => said.find((text) => text.startsWith('away has not been')));
+  expect(missed).toContain('since the network thread restarted');
 });
