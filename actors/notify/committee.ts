@@ -79,28 +79,30 @@ const tellIncident = (state: State, height: string, detection: Detection, atMs: 
 const showsStall = (state: State, { heardMs, isSettled, admitted }: Detection): boolean =>
   !isSettled && state.committedMs < heardMs && (admitted || state.validatorMs < heardMs);
 
-/** The oldest is spared while it shows a stall. In a flood, none would otherwise be kept for `stallMs`. */
-const dropOldest = (state: State): void => {
-  const [oldest, next] = state.kept.detections;
-  drop(state, 'detections', showsStall(state, oldest![1]) ? next![0] : oldest![0]);
+const forget = (state: State, id: string): void => {
+  state.unheard.delete(id);
+  drop(state, 'detections', id);
 };
 
 /**
- * A report on a forgotten detection must not evict one that waits. The reports on that one follow next and would evict another, until
- * none is left.
+ * Reports on unknown detections have a limit of their own. One on a forgotten detection would otherwise evict the next that waits, whose
+ * reports would evict another, until none is left.
  */
-const makeRoom = (state: State, newest: Detection): void => {
-  const { detections } = state.kept;
-  if (detections.size <= DETECTIONS_MAX) return;
-  if (newest.heardMs > 0) return dropOldest(state);
-  for (const [id, { heardMs, isSettled }] of detections) {
-    if (heardMs === 0 || isSettled) return drop(state, 'detections', id);
+const makeRoom = (state: State): void => {
+  const { kept, unheard } = state;
+  if (unheard.size > DETECTIONS_MAX) forget(state, unheard.values().next().value!);
+  while (kept.detections.size - unheard.size > DETECTIONS_MAX) {
+    const [oldest, next] = kept.detections;
+    // The oldest is spared while it shows a stall. In a flood, none would otherwise be kept for `stallMs`.
+    forget(state, showsStall(state, oldest![1]) ? next![0] : oldest![0]);
   }
 };
 
 const judge = (state: State, id: string, detection: Detection, atMs: number): void => {
   keep(state, 'detections', id, detection);
-  makeRoom(state, detection);
+  if (detection.heardMs === 0) state.unheard.add(id);
+  else state.unheard.delete(id);
+  makeRoom(state);
   if (detection.heardMs === 0 || detection.isSettled) return;
   const needed = believersNeeded(state);
   const heights = detection.committedBy.map((word) => word.split(':', 1)[0]!);

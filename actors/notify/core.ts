@@ -67,6 +67,7 @@ const opened = (
   // The store has the agents in the order of their first answers, and eviction needs that of their last.
   const agents = new Map([...kept.agents].sort(([, a], [, b]) => a.heardMs - b.heardMs));
   state.kept = { ...kept, agents };
+  for (const [id, { heardMs }] of kept.detections) if (heardMs === 0) state.unheard.add(id);
   Object.assign(state, kept.times.get('last'));
   state.openedMs = steady(state, clockMs);
   forgetClosed(state, fx);
@@ -212,6 +213,7 @@ export const createCore = (crypto: Crypto): Core<NotifyConfig, State, Self, Comm
     reading: newReading(HEARD, TOPICS, config.group, SAVE_MS),
     lines: { webhook: newLine(), email: newLine(), slack: newLine(), syslog: newLine() },
     kept: newKept(),
+    unheard: new Set(),
     roles: undefined,
     changes: new Map(),
     ...{ seq: 0, durableSeq: 0 },

@@ -181,6 +181,8 @@ export type State = {
   readonly reading: Reading<HeardTopic>;
   readonly lines: { readonly [C in Channel]: Line };
   kept: Kept;
+  /** The kept detections of which only the validators' messages have arrived, oldest first. */
+  readonly unheard: Set<string>;
   roles: RoleBook | undefined;
   changes: Map<string, Change>;
   /** The sequence numbers of the newest queued message and of the newest one on disk. */

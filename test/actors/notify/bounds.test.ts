@@ -1,13 +1,13 @@
 /** What people are told beyond the limits of the tables. Floods bypass the bus, to spare the cost of their signatures. */
 import { expect, test } from 'vitest';
 import { acknowledged, expected } from '#actors/notify/agents.ts';
-import { detected } from '#actors/notify/committee.ts';
+import { committed, detected } from '#actors/notify/committee.ts';
 import { type News, raise } from '#actors/notify/matters.ts';
 import type { Notice } from '#actors/notify/notice.ts';
 import type { State } from '#actors/notify/state.ts';
 import { ackWire } from '#proto/wire/ack.ts';
 import { decodeAnomaly } from '#proto/wire/anomaly.ts';
-import { detection, notifier } from './world.ts';
+import { commitBy, detection, notifier } from './world.ts';
 
 const scan = (severity: number): News => ({
   kind: 'incident',
@@ -35,6 +35,28 @@ test('a lost quorum is told during a flood that replaces all detections within s
   }
   expect(sent).toMatchObject([{ kind: 'no-quorum' }]);
   expect(state.kept.detections.size).toBe(10_000);
+});
+
+test('a commit that is read before its detection counts, although all remembered detections wait', () => {
+  const { hear, pass, sent, state } = notifier();
+  detectMany(state, 0, 10_000);
+  const scans = [detection(9), detection(8, { source: '203.0.113.11' })];
+  const ids = scans.map(({ id }) => id);
+  hear('commits', commitBy(0, ids), commitBy(1, ids));
+  hear('anomalies', ...scans.map(({ value }) => value));
+  pass(10_000);
+  expect(sent.map(({ severity }) => severity)).toEqual([9, 8]);
+});
+
+test('reports on unknown detections are bounded across a restart, and evict no detection', () => {
+  const { state } = notifier();
+  detectMany(state, 0, 1);
+  const ids = Array.from({ length: 10_002 }, (_, k) => `unknown${k}`);
+  committed(state, ids.slice(0, -1), 7, 'v1', state.latestMs);
+  const restarted = notifier({}, state.kept).state;
+  committed(restarted, ids.slice(-1), 7, 'v1', restarted.latestMs);
+  expect(restarted.kept.detections.size).toBe(10_001);
+  expect(restarted.kept.detections.has('d0')).toBe(true);
 });
 
 const expectMany = (state: State, from: number, count: number): void => {

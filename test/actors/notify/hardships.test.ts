@@ -218,7 +218,7 @@ test('after an outage in which more detections have waited than are remembered, 
   hear('commits', commitBy(0, [last.id]), commitBy(1, [last.id]));
   pass(10_000);
   expect(sent.map(({ severity }) => severity)).toEqual([9, 3]);
-  expect(state.kept.detections.size).toBe(10_000);
+  expect(state.kept.detections.size - state.unheard.size).toBe(10_000);
 });
 
 test('of many agents that are back at once, each that was named as silent is named again', () => {
