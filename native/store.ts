@@ -8,6 +8,7 @@ import {
   isBadPage,
   isDiskReadOnly,
   isReadOnly,
+  sqliteCode,
 } from './disk.ts';
 import { DatabaseSync } from './sqlite.ts';
 
@@ -121,10 +122,21 @@ const openFile = (path: string): DatabaseSync => {
   }
 };
 
+const SQLITE_NOTADB = 26;
+
+const damaged = (path: string, reason: string): StoreError => {
+  const remedy =
+    'stop the node and move it away, after reading what is lost with it (docs/recovery.md#a-store-is-damaged)';
+  return new StoreError('damaged', path, `${reason}; the file is damaged: ${remedy}`);
+};
+
 /** Distinguishes a full or read-only disk and a missing write permission from a damaged file. */
-const openingFault = (cause: unknown, path: string, otherwise: StoreErrorCode): Error => {
+export const openingFault = (cause: unknown, path: string, otherwise: StoreErrorCode): Error => {
   const fault = diskFault(cause, path);
   if (fault instanceof DiskRefusal || fault instanceof StoreError) return fault;
+  // Other failures, such as a lock or a failed read, may pass, so they must not lead anybody to give the file up.
+  if (isBadPage(fault) || sqliteCode(fault) === SQLITE_NOTADB)
+    return damaged(path, reasonOf(fault));
   if (!isReadOnly(fault, path)) return new StoreError(otherwise, path, reasonOf(fault));
   const remedy = `let this user write to ${dirname(path)}, or give another data folder`;
   return new StoreError('read-only', path, `it may not be written to; ${remedy}`);
@@ -149,7 +161,7 @@ const prepareFile = (
       const verdictOf = () => confirmed(db, () => db.prepare(check).get()?.quick_check);
       // The check also reports a single failed read as damage, so a bad result is checked again.
       const verdict = verdictOf() === 'ok' ? 'ok' : verdictOf();
-      if (verdict !== 'ok') throw new StoreError('damaged', path, `integrity check: ${verdict}`);
+      if (verdict !== 'ok') throw damaged(path, `integrity check: ${verdict}`);
     }
   } catch (cause) {
     throw openingFault(cause, path, 'damaged');

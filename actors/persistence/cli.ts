@@ -5,6 +5,7 @@ import { CHAIN_FILE, DamagedChainError } from '#native/chain-file.ts';
 import { readGenesis } from '#native/genesis-file.ts';
 import { handOverAll, otherOwnerOf } from '#native/ownership.ts';
 import { explainFault } from '#native/postgres.ts';
+import { StoreError } from '#native/store.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
@@ -51,7 +52,8 @@ const placeOf = (topology: TopologyView): Result<ProjectionFiles, string> => {
 const isOurs = (fault: unknown): fault is Error =>
   fault instanceof ForeignChainError ||
   fault instanceof LeaseHeldError ||
-  fault instanceof DamagedChainError;
+  fault instanceof DamagedChainError ||
+  fault instanceof StoreError;
 
 const run = async (topology: TopologyView, force: boolean): Promise<Result<Rebuilt, string>> => {
   const place = placeOf(topology);

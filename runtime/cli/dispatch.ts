@@ -130,7 +130,8 @@ const dispatch = async (
       io.err('error: the working folder has been removed; change to one that exists');
       return EXIT.failure;
     }
-    if (!isDiskRefusal(fault)) throw fault;
+    // The name is compared because importing the class would load SQLite for every command.
+    if (!isDiskRefusal(fault) && (fault as Error | undefined)?.name !== 'StoreError') throw fault;
     io.err(`error: ${(fault as Error).message}`);
     return EXIT.failure;
   }

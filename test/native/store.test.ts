@@ -83,6 +83,24 @@ test('a damaged file, a newer schema and a broken migration are errors with name
   expect(codeOf(() => openStore(path, { migrations: [] }))).toBe('damaged');
 });
 
+test('a damaged file comes with a remedy, which works, and a file that is only locked with none', () => {
+  const path = join(folder, 'zeros.db');
+  const open = (): void => openStore(path, { migrations: [FIRST] }).close();
+  open();
+  const whole = readFileSync(path);
+  for (const bytes of [Buffer.from(whole).fill(0), whole.subarray(0, 4096), whole.fill(9, 4096)]) {
+    writeFileSync(path, bytes);
+    expect(open).toThrow(/zeros\.db: .*move it away.*recovery\.md#a-store-is-damaged/s);
+  }
+  rmSync(path);
+  open();
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(DatabaseSync.prototype, 'exec').mockImplementationOnce(() => {
+    throw Object.assign(new Error('database is locked'), { errcode: 5 });
+  });
+  expect(open).toThrow(/database is locked$/);
+});
+
 test('a Node that calls SQLite experimental is not heard, and later warnings are', () => {
   onTestFinished(() => void vi.restoreAllMocks());
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { DatabaseSync } from '#native/sqlite.ts';
+import { openingFault } from '#native/store.ts';
 import { type Scope, scopeOf, scopeText } from '#proto/policy-scope.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
@@ -21,18 +22,21 @@ import { warnOfNoAgent } from './no-agent.ts';
 
 const MS_PER_S = 1000;
 
-/** Reads every policy in an agent's store, even while the agent runs. Returns undefined if there is no store. */
+/** Reads every policy in an agent's store, even while the agent runs. Returns undefined if there is no store. Throws StoreError. */
 export const stored = (dataDir: string, actor: ActorView): readonly Entry[] | undefined => {
   const file = path.join(folderAt(dataDir, actor.path), 'enforcer.sqlite');
   if (!existsSync(file)) return undefined;
-  const db = new DatabaseSync(file, { readOnly: true, timeout: 5000 });
+  let db: DatabaseSync | undefined;
   try {
+    db = new DatabaseSync(file, { readOnly: true, timeout: 5000 });
     const rows = db.prepare('SELECT id, body, digest FROM policies').all();
     return rows.map((row) =>
       entryOf({ id: String(row.id), body: String(row.body), digest: String(row.digest) }),
     );
+  } catch (cause) {
+    throw openingFault(cause, file, 'unreadable');
   } finally {
-    db.close();
+    db?.close();
   }
 };
 

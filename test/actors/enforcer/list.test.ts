@@ -1,5 +1,5 @@
 /** What `decisions list` says of the policies in the store of an agent. */
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
@@ -49,3 +49,17 @@ test('a policy that the firewall has refused to remove is still listed', async (
   const stuck = entry('stuck', { status: 'removed', reason: 'not removed: busy' });
   expect(await listed([gone, stuck])).toMatch(/^stuck .*\(not removed: busy\)\n1 policies/);
 });
+
+test.for([['list'], ['approve', '--all']])(
+  '`decisions %s` names a damaged store and the remedy',
+  async ([verb, ...options]) => {
+    const folder = temporaryFolder();
+    onTestFinished(folder.remove);
+    mkdirSync(path.join(folder.path, 'enforcer'));
+    writeFileSync(path.join(folder.path, 'enforcer', 'enforcer.sqlite'), new Uint8Array(8192));
+    const topology = path.join(ROOT, 'config/enforcer.yaml');
+    const done = await commandLine('decisions', verb!, topology, ...options, '--data', folder.path);
+    expect(done.err).toMatch(/^error: store \S+enforcer\.sqlite: .*move it away/m);
+    expect(done.code).toBe(1);
+  },
+);

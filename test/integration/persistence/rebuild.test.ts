@@ -191,6 +191,12 @@ test('rebuild-sql copies nothing of a chain in which one letter was altered', as
   expect(readdirSync(join(dataDir, 'persistence', 'pglite'))).toContain('PG_VERSION');
 });
 
+test('rebuild-sql does not blame the database for a chain file that is full of zeros', async () => {
+  const { topology, dataDir } = await stoppedNode();
+  writeFileSync(join(dataDir, 'v1', 'executor', CHAIN_FILE), new Uint8Array(8192));
+  expect((await run('rebuild-sql', topology)).err).toMatch(/^error: store .*move it away/);
+});
+
 test('rebuild-sql refuses a running node, a node without a chain and wrong words', async () => {
   const { topology, dataDir } = await stoppedNode();
   const lock = takeLock(dataDir, 0);
