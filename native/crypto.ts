@@ -15,7 +15,6 @@ import {
   openSync,
   readFileSync,
   rmSync,
-  statSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
@@ -178,9 +177,18 @@ export const writeKeyPair = (path: string): KeyPair => {
 
 const publicPathOf = (path: string): string => path.replace(/(?:\.pem)?$/, '.pub.pem');
 
-/** Cleans up after a crash during key generation: removes both files if the private key is missing or empty. */
+/** After a power failure a new file may have its size but not its content, which then reads as zeros. */
+const isBlank = (path: string): boolean => {
+  try {
+    return readFileSync(path).every((byte) => byte === 0);
+  } catch {
+    return false; // Reading the key reports why.
+  }
+};
+
+/** Cleans up after a crash during key generation: removes both files if the private key is missing or blank. */
 export const clearHalfKey = (path: string): void => {
-  if (existsSync(path) && statSync(path).size > 0) return;
+  if (existsSync(path) && !isBlank(path)) return;
   for (const half of [path, publicPathOf(path)]) rmSync(half, { force: true });
 };
 

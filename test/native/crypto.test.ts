@@ -10,6 +10,7 @@ import {
   crypto,
   KeyFileError,
   keyPairFromSeed,
+  keyPairIn,
   readPrivateKey,
   readSeed,
   verifyBatch,
@@ -132,4 +133,17 @@ test('key files that must not be used are refused by name', () => {
   const text = join(folder, 'text.pem');
   writeFileSync(text, 'hello', { mode: 0o600 });
   expect(codeOf(() => readPrivateKey(text))).toBe('not-ed25519');
+});
+
+test('a key that a power failure has left empty or full of zeros is made anew, and no other is', () => {
+  const path = join(folder, 'half.pem');
+  for (const size of [0, 119]) {
+    writeFileSync(path, new Uint8Array(size), { mode: 0o600 });
+    expect(keyPairIn(path).publicKey).toEqual(readPrivateKey(path).publicKey);
+  }
+  const damaged = readFileSync(path).fill(0, 0, 30);
+  writeFileSync(path, damaged);
+  expect(codeOf(() => keyPairIn(path))).toBe('not-ed25519');
+  expect(readFileSync(path)).toEqual(damaged);
+  expect(codeOf(() => keyPairIn(folder))).toBe('unreadable');
 });
