@@ -1,12 +1,13 @@
 /** Checks the files, passwords and topic names in the bus's settings before the start. No broker is contacted. */
 import { accessSync, constants } from 'node:fs';
 import { AUDIT_TOPIC, TOPICS } from '#proto/wire/topics.ts';
-import { TOPIC_NAME } from '#runtime/bus/kafka/access.ts';
+import { hasImpossiblePort, TOPIC_NAME } from '#runtime/bus/kafka/access.ts';
 import { didYouMean } from '#runtime/topology/nearest.ts';
 import {
   actorsOf,
   type CheckMessage,
   type TopologyCheck,
+  type TopologyView,
   type TopologyWarn,
 } from '#runtime/topology/view.ts';
 import { type BusConfig, config, type KafkaConfig } from './config.ts';
@@ -65,20 +66,34 @@ const findings = (settings: BusConfig): Finding[] => [
   ...(settings.driver === 'kafka' ? ofKafka(settings) : []),
 ];
 
-export const check: TopologyCheck = (topology) =>
+const messagesOf = (
+  topology: TopologyView,
+  find: (settings: BusConfig) => Finding[],
+): CheckMessage[] =>
   actorsOf(topology, 'bus').flatMap((actor) =>
-    findings(config.parse(actor.config)).flatMap(([setting, message]): CheckMessage[] =>
+    find(config.parse(actor.config)).flatMap(([setting, message]): CheckMessage[] =>
       message === undefined ? [] : [{ path: `${actor.path}.config.${setting}`, message }],
     ),
   );
 
+export const check: TopologyCheck = (topology) => messagesOf(topology, findings);
+
 /** Leaves room for the commit event of a full block, whose ids alone take 19 KB with the default genesis. */
 const ORDINARY_BYTES_MAX = 64 << 10;
 
+const tooSmall = ({ recordBytesMax }: BusConfig): string | undefined =>
+  recordBytesMax < ORDINARY_BYTES_MAX
+    ? `detections, policies and commit events can exceed ${recordBytesMax} bytes, and larger ones are dropped: allow at least ${ORDINARY_BYTES_MAX}`
+    : undefined;
+
+const ofBrokers = ({ brokers }: KafkaConfig): Finding[] =>
+  brokers.map((one, k) => [
+    `brokers.${k}`,
+    hasImpossiblePort(one) ? `${one} cannot be reached: ports go from 1 to 65535` : undefined,
+  ]);
+
 export const warn: TopologyWarn = (topology) =>
-  actorsOf(topology, 'bus').flatMap((actor) => {
-    const { recordBytesMax } = config.parse(actor.config);
-    if (recordBytesMax >= ORDINARY_BYTES_MAX) return [];
-    const message = `detections, policies and commit events can exceed ${recordBytesMax} bytes, and larger ones are dropped: allow at least ${ORDINARY_BYTES_MAX}`;
-    return [{ path: `${actor.path}.config.recordBytesMax`, message }];
-  });
+  messagesOf(topology, (settings) => [
+    ['recordBytesMax', tooSmall(settings)],
+    ...(settings.driver === 'kafka' ? ofBrokers(settings) : []),
+  ]);

@@ -4,10 +4,20 @@ import { z } from 'zod';
 const file = (what: string) =>
   z.string().min(1).optional().describe(`${what}; relative to the working directory`);
 
+export const hasImpossiblePort = (broker: string): boolean => {
+  const port = Number(broker.slice(broker.lastIndexOf(':') + 1));
+  return port < 1 || port > 65_535;
+};
+
 /** Container names may contain underscores, so the check rejects only what cannot be a host, such as a URL or a list. */
 export const brokers = z
   .array(z.string().regex(/^[^\s/,]+:\d{1,5}$/, 'expected host:port'))
   .min(1)
+  // One broker that answers is enough to find the others.
+  .refine(
+    (all) => all.length === 0 || !all.every(hasImpossiblePort),
+    'expected a port from 1 to 65535',
+  )
   .describe('Bootstrap brokers, as host:port or [IPv6 address]:port');
 
 /** What brokers accept as the name of a topic. */

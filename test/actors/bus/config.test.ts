@@ -94,3 +94,14 @@ test('the check of a topology names missing files, an empty password and wrong n
     expect.stringMatching(/bus\.config\.tls: cert and key go together/),
   ]);
 });
+
+test('a port that cannot exist is refused, or only warned of where another broker can answer', async () => {
+  expect(await problems({ driver: 'kafka', brokers: ['b:90920', '[::1]:0'] })).toEqual([
+    expect.stringMatching(/^bus\.config\.brokers: expected a port from 1 to 65535/),
+  ]);
+  const set = ['bus={driver: kafka, brokers: ["a:65535", "b:65536"]}'];
+  const loaded = await loadTopology(path.join(ROOT, 'config/local.yaml'), { set });
+  expect(loaded.ok && loaded.value.warnings()).toMatchObject([
+    { path: 'bus.config.brokers.1', message: expect.stringContaining('b:65536') },
+  ]);
+});
