@@ -1,13 +1,15 @@
-/** Checks the address to listen on, and reports the size of the quorum, before the start. */
+/** Checks the addresses and timeouts, and reports the size of the quorum, before the start. */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { quorum } from '#proto/consensus/quorum.ts';
 import { parseGenesis } from '#proto/genesis.ts';
 import {
   actorsOf,
+  type CheckMessage,
   type TopologyCheck,
   type TopologyNote,
   type TopologyView,
+  type TopologyWarn,
 } from '#runtime/topology/view.ts';
 import type { ReplicaConfig } from './config.ts';
 
@@ -22,13 +24,37 @@ const isMalformed = (address: string): boolean => {
   return transport !== 'tcp' || !(Number(port) <= PORT_MAX);
 };
 
-/** The addresses in `peers` are not checked, because a validator with a wrong one still works when that peer calls it. */
+/** The addresses in `peers` only get a warning, because a validator with a wrong one still works when that peer calls it. */
 export const check: TopologyCheck = (topology) =>
   actorsOf(topology, 'replica').flatMap(({ path, config }) => {
     const { listen } = config as ReplicaConfig;
     const message = `${listen} is not a multiaddr such as /ip4/0.0.0.0/tcp/7001 or /ip6/::/tcp/7001`;
     return isMalformed(listen) ? [{ path: `${path}.config.listen`, message }] : [];
   });
+
+const ofPeers = ({ name, peers }: ReplicaConfig): CheckMessage[] =>
+  Object.entries(peers)
+    .filter(([peer, address]) => peer !== name && isMalformed(address))
+    .map(([peer, address]) => ({
+      path: `peers.${peer}`,
+      message: `${address} is not a multiaddr such as /ip4/10.0.0.2/tcp/7001 or /dns4/host/tcp/7001, so ${peer} cannot be called`,
+    }));
+
+const ofTimeouts = ({ timeoutMs, timeoutMinMs, timeoutMaxMs }: ReplicaConfig): CheckMessage[] => {
+  const capped = `no view waits longer than ${timeoutMaxMs} ms: raise timeoutMaxMs too`;
+  if (timeoutMinMs > timeoutMaxMs) return [{ path: 'timeoutMinMs', message: capped }];
+  if (timeoutMs > timeoutMaxMs) return [{ path: 'timeoutMs', message: capped }];
+  if (timeoutMs >= timeoutMinMs) return [];
+  const message = `after the first commit views wait at least ${timeoutMinMs} ms, not ${timeoutMs}: lower timeoutMinMs, or raise timeoutMs`;
+  return [{ path: 'timeoutMs', message }];
+};
+
+export const warn: TopologyWarn = (topology) =>
+  actorsOf(topology, 'replica').flatMap((actor) =>
+    [ofPeers, ofTimeouts]
+      .flatMap((find) => find(actor.config as ReplicaConfig))
+      .map(({ path, message }) => ({ path: `${actor.path}.config.${path}`, message })),
+  );
 
 /** Returns the total voting power, or undefined if it is unknown because the genesis file is missing or invalid. */
 const votesOf = (topology: TopologyView): number | undefined => {

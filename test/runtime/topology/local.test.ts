@@ -85,3 +85,25 @@ test('an address on which a validator cannot listen is refused by the name of th
   expect(await problemsOf(ports)).toEqual(all);
   expect(await problemsOf(good)).toEqual([]);
 });
+
+const warningsWith = async (...set: string[]): Promise<string[]> => {
+  const result = await loadTopology('config/local.yaml', { cwd: ROOT, env: {}, set });
+  if (!result.ok) throw new Error(result.error.map(formatProblem).join('\n'));
+  return result.value.warnings().map(({ path, message }) => `${path}: ${message}`);
+};
+
+test('an address at which no peer can be called is warned of', async () => {
+  const peers = { v1: 'unused', v2: '/ip4/127.0.0.1/tcp/70002', v3: '/dns4/v3/tcp/7003' };
+  expect(await warningsWith(`v1.replica.config.peers=${JSON.stringify(peers)}`)).toEqual([
+    expect.stringMatching(/^v1\.replica\.config\.peers\.v2: \S+70002 is not a multiaddr/),
+  ]);
+});
+
+test('view timeouts that contradict each other are warned of', async () => {
+  const set = ['timeoutMs=200', 'timeoutMs=60000', 'timeoutMinMs=40000', 'timeoutMs=500'];
+  expect(await warningsWith(...set.map((one, k) => `v${k + 1}.replica.config.${one}`))).toEqual([
+    expect.stringMatching(/^v1\.replica\.config\.timeoutMs: .*lower timeoutMinMs/),
+    expect.stringMatching(/^v2\.replica\.config\.timeoutMs: .*raise timeoutMaxMs/),
+    expect.stringMatching(/^v3\.replica\.config\.timeoutMinMs: .*raise timeoutMaxMs/),
+  ]);
+});
