@@ -1,5 +1,6 @@
 /** Where a node listens. */
 import { lookup } from 'node:dns/promises';
+import { isIP } from 'node:net';
 import type { Nodes } from '../spec.ts';
 
 export type Listening = {
@@ -25,10 +26,12 @@ export const listeningOf = async (
   const given = listen ?? address;
   const setting = `nodes.${name}.${listen === undefined ? 'address' : 'listen'}`;
   const asGiven = { setting, given, address: given, isHidden: false };
-  const [, family, host = '', port] = /^\/dns([46])\/([^/]+)\/tcp\/(\d+)$/.exec(given) ?? [];
+  const [, family, host = '', port] = /^\/dns([46]?)\/([^/]+)\/tcp\/(\d+)$/.exec(given) ?? [];
   if (family === undefined) return asGiven;
+  // `/dns` asks for family 0, which is any.
   const found = await find(host, { family: Number(family) }).catch(() => undefined);
   if (found === undefined) return asGiven;
   const isHidden = /^127\.|^::1$/.test(found.address) && !host.includes('localhost');
-  return { setting, given, address: `/ip${family}/${found.address}/tcp/${port}`, isHidden };
+  const resolved = `/ip${isIP(found.address)}/${found.address}/tcp/${port}`;
+  return { setting, given, address: resolved, isHidden };
 };

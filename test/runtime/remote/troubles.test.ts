@@ -130,11 +130,14 @@ test.each([
   ['/dns6/both/tcp/1', '/ip6/fd00::2/tcp/1', false],
   ['/dns4/own/tcp/1', '/ip4/127.0.1.1/tcp/1', true],
   ['/dns4/localhost/tcp/1', '/ip4/127.0.0.1/tcp/1', false],
+  ['/dns/own/tcp/1', '/ip4/127.0.1.1/tcp/1', true],
+  ['/dns/both/tcp/1', '/ip6/fd00::2/tcp/1', false],
   ['/dns6/own/tcp/1', '/dns6/own/tcp/1', false],
 ])('the node at %s listens on %s', async (given, address, isHidden) => {
   const hosts: { readonly [name: string]: string } = {
     ...{ 'both 4': '10.0.0.2', 'both 6': 'fd00::2' },
     ...{ 'own 4': '127.0.1.1', 'localhost 4': '127.0.0.1' },
+    ...{ 'own 0': '127.0.1.1', 'both 0': 'fd00::2' },
   };
   const found = await listeningOf({ name: 'a', address: given, key: '' }, (host, { family }) => {
     const known = hosts[`${host} ${family}`];
