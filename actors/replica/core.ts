@@ -251,7 +251,8 @@ const heard = (state: State, { from, message }: Heard, fx: Fx, atMs: number): vo
   }
   // A peer on an earlier chain with the same name and keys has certificates that verify here, and that would end this membership.
   if (state.ceremony?.refused.has(from)) return;
-  if (message.kind === 'heartbeat') heardBeat(state, from, fx);
+  // Observers and newcomers send incarnations in place of heartbeats.
+  if (message.kind === 'heartbeat' || message.kind === 'incarnations') heardBeat(state, from, fx);
   tell(state, { kind: 'message', from, message }, fx, atMs);
 };
 

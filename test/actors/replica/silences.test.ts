@@ -36,6 +36,10 @@ const watcher = () => {
     const signature = other.sign(heartbeatBytes(committee.chainId, beat));
     tell({ kind: 'heard', from: peer, message: { ...beat, signature } });
   };
+  const hearObserver = (): void => {
+    const { highQc } = state.machine!;
+    tell({ kind: 'heard', from: peer, message: { kind: 'incarnations', known: [], highQc } });
+  };
   const tick = (times: number): void => {
     for (let n = 0; n < times; n++) {
       clock.ms += settings.heartbeatMs;
@@ -49,7 +53,7 @@ const watcher = () => {
   tell({ kind: 'headKnown', result: { ok: true, value } });
   logged();
   hear();
-  return { clock, hear, tick, logged };
+  return { clock, hear, hearObserver, tick, logged };
 };
 
 test('a clock that is set forward makes no peer silent', () => {
@@ -75,3 +79,16 @@ test.each([0, -HOUR_MS])(
     expect(logged()).toMatchObject([BACK]);
   },
 );
+
+test('a peer that returns as an observer responds again, and is missed when it leaves again', () => {
+  const { hearObserver, tick, logged } = watcher();
+  tick(7);
+  expect(logged()).toMatchObject([SILENT]);
+  for (let n = 0; n < 10; n++) {
+    hearObserver();
+    tick(1);
+  }
+  expect(logged()).toMatchObject([BACK]);
+  tick(7);
+  expect(logged()).toMatchObject([SILENT]);
+});
