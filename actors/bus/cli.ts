@@ -132,10 +132,25 @@ const show = (io: CliIo, letters: readonly DeadLetter[]): void => {
   }
 };
 
+/** Says what follows for the letters with this outcome whose markers the bus has not taken. */
+const reportUnmarked = (
+  io: CliIo,
+  results: readonly Replayed[],
+  kind: 'ok' | 'truncated',
+): void => {
+  const faults = results.flatMap((one) =>
+    one.outcome.outcome === kind ? (one.unmarked ?? []) : [],
+  );
+  if (faults.length === 0) return;
+  const [which, does] = kind === 'ok' ? ['replayed', 'publishes'] : ['truncated', 'refuses'];
+  io.err(
+    `error: ${faults.length} of the ${which} letters could not be marked in ${TOPICS.dlq} (${faults[0]}): they stay in the list, and another replay ${does} them again`,
+  );
+};
+
 const replayed = (io: CliIo, results: readonly Replayed[], dryRun: boolean): number => {
   const failures = results.filter(({ outcome }) => outcome.outcome !== 'ok');
-  const faults = results.flatMap(({ unmarked }) => unmarked ?? []);
-  const ok = failures.length + faults.length === 0;
+  const ok = failures.length === 0 && results.every(({ unmarked }) => unmarked === undefined);
   if (io.json) {
     const letters = results.map(({ letter, outcome, unmarked }) => ({
       ...summary(letter),
@@ -147,11 +162,8 @@ const replayed = (io: CliIo, results: readonly Replayed[], dryRun: boolean): num
     for (const { letter, outcome } of results) io.out(`${lineOf(letter)}  ${outcome.outcome}`);
     const done = results.length - failures.length;
     io.out(dryRun ? `${done} would be replayed` : `${done} replayed, ${failures.length} refused`);
-    if (faults.length > 0) {
-      io.err(
-        `error: ${faults.length} of the replayed letters could not be marked in ${TOPICS.dlq} (${faults[0]}): they stay in the list, and another replay publishes them again`,
-      );
-    }
+    reportUnmarked(io, results, 'ok');
+    reportUnmarked(io, results, 'truncated');
   }
   return ok ? EXIT.ok : EXIT.failure;
 };

@@ -225,6 +225,21 @@ test('a replay whose markers the bus does not take says that the letters stay in
   expect(JSON.parse(json.out)).toMatchObject({ ok: false, letters: [{ unmarked: 'unavailable' }] });
 });
 
+test('a truncated letter whose marker the bus does not take is not said to be published', async () => {
+  const cut = letter('uncut', 61, '');
+  const bus = await open();
+  await bus.publish([{ ...cut, headers: { ...cut.headers, truncated: 'true' } }]);
+  await bus.close();
+  const db = new DatabaseSync(path.join(folder.path, 'bus', EMBEDDED_FILE));
+  onTestFinished(() => db.close());
+  db.exec(`CREATE TRIGGER no_markers BEFORE INSERT ON records
+           BEGIN SELECT raise(ABORT, 'the disk is full'); END`);
+  const done = await dlq('replay', '--code', 'uncut');
+  db.exec('DROP TRIGGER no_markers');
+  expect(done.err).toMatch(/1 of the truncated letters could not be marked.*refuses them again/);
+  expect(done.err).not.toMatch(/publishes/);
+});
+
 test('a replay goes in parts that a bus can take, and again where it was away for a moment', async () => {
   const mib = 1 << 20;
   const letters = [...Array(40).keys()].map((offset) => ({
