@@ -25,11 +25,8 @@ const DOUBLINGS_MAX = 16;
 /** Of one peer, within one heartbeat of ours. */
 const SERVED_MAX = 64;
 
-const nextPeer = (state: State): HashHex | undefined => {
-  const { self } = state.params;
-  const voters = state.highQc.signatures.map((entry) => entry.signer).filter((id) => id !== self);
-  return voters[state.fetchAttempts % Math.max(voters.length, 1)];
-};
+const otherVoters = ({ highQc, params }: State): readonly HashHex[] =>
+  highQc.signatures.map((entry) => entry.signer).filter((id) => id !== params.self);
 
 export const fetchMissing = (state: State, emit: Emit): void => {
   const isBehind = state.highQc.view > state.head.header.view;
@@ -38,17 +35,20 @@ export const fetchMissing = (state: State, emit: Emit): void => {
   const path = pathTo(state, state.highQc.blockHash);
   if (path.kind !== 'gap') return stop(state, emit);
   if (state.fetch?.hash === path.missing) return;
-  const peer = nextPeer(state);
+  const voters = otherVoters(state);
+  const peer = voters[state.fetchAttempts % Math.max(voters.length, 1)];
   if (peer === undefined) return;
   const { height } = state.head.header;
   const { limits } = state.params;
   const fromHeight = height + 1;
   state.fetch = { hash: path.missing, peer, fromHeight };
-  // One or the other, in turns while nothing useful comes: each answer may be as large as a block.
+  // One or the other, because each answer may be as large as a block. The kind of request changes only after all voters have been
+  // asked. If it changed with the peer, one of two voters would always get the same kind, which it may be unable to answer.
+  const round = Math.floor(state.fetchFailures / voters.length);
   const hasCommitted = (state.peers.get(peer)?.committedHeight ?? 0) > height;
   const blocksMax = limits.syncBlocksMax;
   const message: Message =
-    hasCommitted && state.fetchFailures % 2 === 0
+    hasCommitted && round % 2 === 0
       ? { kind: 'sync-request', fromHeight, blocksMax }
       : { kind: 'block-request', hash: path.missing };
   emit({ kind: 'send', to: peer, message });

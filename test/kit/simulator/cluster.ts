@@ -1,5 +1,5 @@
 /** A few replicas on a perfect network, driven by hand: for tests that read as transcripts. */
-import { admit, boot, crash, loseFolder, type SimulatedNode } from './node.ts';
+import { admit, boot, crash, loseChain, loseFolder, type SimulatedNode } from './node.ts';
 import { type RunOptions, simulate, transaction } from './simulator.ts';
 
 export type Cluster = {
@@ -12,6 +12,8 @@ export type Cluster = {
   restart(place: number): void;
   /** Its data folder is gone; the next start finds none. */
   lose(place: number): void;
+  /** Its chain is gone, but not the record of its votes. */
+  loseChain(place: number): void;
   standings(): readonly string[];
   cutOff(place: number): void;
   heal(): void;
@@ -56,6 +58,7 @@ export const cluster = (options: RunOptions, late: readonly number[] = []): Clus
     stop: (place) => crash(nodeAt(place)),
     restart: (place) => boot(nodeAt(place), world),
     lose: (place) => loseFolder(nodeAt(place)),
+    loseChain: (place) => loseChain(nodeAt(place)),
     standings: () => nodes.map((node) => node.machine.standing),
     cutOff: (place) => {
       for (const node of nodes) {

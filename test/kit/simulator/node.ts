@@ -326,8 +326,13 @@ export const crash = (node: SimulatedNode): void => {
 
 /** Down, and what was on its disk is gone: the chain, the safety record, all. The key is not. */
 export const loseFolder = (node: SimulatedNode): void => {
-  crash(node);
+  loseChain(node);
   node.losses += 1;
   node.disk = newDisk(node.index, node.losses);
+};
+
+/** Only the executor's folder is gone. The replica still knows how it has voted. */
+export const loseChain = (node: SimulatedNode): void => {
+  crash(node);
   node.ledger = ledger(node.params.genesis);
 };

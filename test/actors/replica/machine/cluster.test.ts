@@ -96,6 +96,28 @@ test('one that was away catches up to the same root while the others go on', () 
   expect(made.violation()).toBeUndefined();
 });
 
+test('one that has lost its chain fetches it again, whichever other one is down', () => {
+  const places = [0, 1, 2, 3];
+  for (const lost of places) {
+    for (const down of places.filter((place) => place !== lost)) {
+      const made = four();
+      for (const number of [1, 2]) {
+        made.bring(number);
+        made.pass(500);
+      }
+      const before = made.heights()[lost]!;
+      const running = places.filter((place) => place !== down);
+      for (const place of places) made.stop(place);
+      made.loseChain(lost);
+      for (const place of running) made.restart(place);
+      made.bring(3, running);
+      made.pass(45_000);
+      expect(made.heights()[lost], `${lost} lost, ${down} down`).toBeGreaterThan(before);
+      expect(made.violation()).toBeUndefined();
+    }
+  }
+});
+
 test('all four die at once: after the restart nobody votes twice and the chain goes on', () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const made = four(seed);
