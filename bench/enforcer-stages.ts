@@ -107,7 +107,7 @@ const STAGES: readonly (readonly [name: string, work: (k: number) => unknown])[]
 
 const disk = (): number => {
   const folder = temporaryFolder();
-  const store = openDisk(path.join(folder.path, 'enforcer.sqlite'));
+  const store = openDisk(path.join(folder.path, 'enforcer.sqlite'), console.error);
   const beganMs = performance.now();
   for (let k = 0; k < count; k += BATCH) {
     const batch = { forgotten: [], positions: [], entries: entries.slice(k, k + BATCH) };

@@ -93,7 +93,7 @@ const policyRows = (store: Store) => {
 };
 
 /** Throws StoreError if the file cannot be opened. */
-export const openDisk = (file: string, log: Log = () => {}) => {
+export const openDisk = (file: string, log: Log) => {
   const store = openStore(file, { migrations: MIGRATIONS });
   const policies = policyRows(store);
   const outbox = store.statement<[], { id: string; policy: string; body: Uint8Array }>(

@@ -19,7 +19,7 @@ const listed = async (entries: Entry[], ...options: string[]): Promise<string> =
   const folder = temporaryFolder();
   onTestFinished(folder.remove);
   mkdirSync(path.join(folder.path, 'enforcer'));
-  const disk = openDisk(path.join(folder.path, 'enforcer', 'enforcer.sqlite'));
+  const disk = openDisk(path.join(folder.path, 'enforcer', 'enforcer.sqlite'), () => {});
   disk.save({ entries, acks: [], forgotten: [], admitted: [], positions: [] });
   disk.close();
   const topology = path.join(ROOT, 'config/enforcer.yaml');

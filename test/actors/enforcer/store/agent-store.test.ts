@@ -20,7 +20,7 @@ let folder: ReturnType<typeof temporaryFolder>;
 const file = (): string => path.join(folder.path, 'enforcer.sqlite');
 const open: { close(): void }[] = [];
 const begin = () => {
-  const disk = openDisk(file());
+  const disk = openDisk(file(), () => {});
   open.push(disk);
   return disk;
 };
@@ -77,7 +77,7 @@ test('without another save what has arrived is gone soon, or when it is many', a
 });
 
 test('what has arrived is gone at the close at the latest', () => {
-  const disk = openDisk(file());
+  const disk = openDisk(file(), () => {});
   disk.save({ ...nothing, acks: ['a', 'b'].map(ackOf) });
   disk.acked('b');
   disk.close();
