@@ -3,7 +3,7 @@
  * its own limits, and the host that it protects.
  */
 
-import { HARMS_CLIENTS, HOST_UNSEEN, NOT_CANARY } from '#proto/ack-codes.ts';
+import { HOST_UNSEEN, NOT_CANARY } from '#proto/ack-codes.ts';
 import type { Cidr } from '#proto/ip.ts';
 import {
   checkGuardrails,
@@ -181,8 +181,8 @@ export const judge = (
   if (isSame && previous.status === 'removed') return known;
   // The policy has used up its lifetime, even if a clock that is behind says otherwise.
   if (isSame && previous.status === 'expired') return known;
-  const isTakenBack = previous?.status === 'held' && previous.reason.startsWith(HARMS_CLIENTS);
-  if (isTakenBack && isSame && !situation.isLetThrough(id)) return known;
+  // Only an approval or a survey of the host releases a held policy, so the outcome does not depend on how late a validator is.
+  if (isSame && previous.status === 'held') return known;
   // The chain has judged the evidence. The agent repeats the checks that need no evidence, with its own limits.
   const isLetThrough = situation.isLetThrough(id);
   const guarded = checkGuardrails(entry.rule, limits, {

@@ -79,6 +79,25 @@ test.each([
   },
 );
 
+test.each([
+  ['there is room', NO_HOST],
+  ['the host is unseen', { ...NO_HOST, unseen: 'ip is missing' }],
+])('the proof of a slow validator does not release a held policy while %s', async (_, host) => {
+  const brief = orderedPolicy({ policy_id: 'brief', guardrails: { ttl_seconds: 60 } }).added;
+  const agent = await begin({ activeMax: 1 });
+  await agent.receive(updateOf(brief), updateOf(second));
+  expect(agent.acks()).toEqual(['applied', 'failed too-many-active']);
+  home.nowMs = brief.state.expiresMs;
+  await agent.tell({ kind: 'surveyed', host });
+  await agent.receive(updateOf(second, { commitProof: second.later }, 'v2'));
+  await agent.tell({ kind: 'surveyed', host: NO_HOST });
+  expect(agent.acks()).toEqual([]);
+  expect(await held(agent)).toMatchObject([{ reason: 'too-many-active: 1 of at most 1' }]);
+  letThrough(second.policyId);
+  await agent.tell({ kind: 'tick' });
+  expect(agent.acks()).toEqual(['applied']);
+});
+
 test('at its cap an agent takes a policy as soon as the time of another one is over', async () => {
   const guardrails = { ttl_seconds: 60 };
   const brief = orderedPolicy({ policy_id: 'brief', guardrails }).added;
