@@ -15,7 +15,7 @@ import { NO_PACKETS } from './backends/backend.ts';
 import { brakeAnswered, brakeChanged, engageBrake, releaseBrake } from './brake/messages.ts';
 import type { EnforcerConfig } from './config.ts';
 import { newHistory } from './guardrails/admission-history.ts';
-import { approved } from './guardrails/held-policies.ts';
+import { approved, holdUnchecked } from './guardrails/held-policies.ts';
 import { agentLimits } from './guardrails/never-block.ts';
 import { NO_HOST } from './guardrails/protected-addresses.ts';
 import {
@@ -97,11 +97,13 @@ const opened = (
   };
   state.chain = { genesis, committee };
   const prohibited = endProhibited(state, atMs);
+  const unchecked = holdUnchecked(state, fx, atMs);
   // Policies from before a restart are in force again before the first new policy is read.
   state.comparedAtMs = atMs;
   fx.io('restore', allDesired(state.registry, atMs));
   // A backend that has restored nothing yet would answer this with an empty firewall.
   if (prohibited !== undefined) fx.io('enforce', prohibited);
+  if (unchecked !== undefined) fx.io('enforce', unchecked);
   judgeHeldForHost(state, fx, atMs);
   postAcks(state, message.acks, fx);
   fx.after(config.tickMs, { kind: 'tick' }, 'tick');

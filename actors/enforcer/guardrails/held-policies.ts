@@ -2,6 +2,7 @@
 
 import { HOST_UNSEEN } from '#proto/ack-codes.ts';
 import {
+  allDesired,
   allHeld,
   allowances,
   codedReason,
@@ -10,7 +11,7 @@ import {
   viewOf,
 } from '../policies/registry.ts';
 import type { Refusal } from '../proof/verification.ts';
-import type { Fx, Self, State } from '../state.ts';
+import type { Batch, Fx, Self, State } from '../state.ts';
 import { type Admission, admissionOf } from './admission.ts';
 import { recordAdmission } from './admission-history.ts';
 import { type Cap, prohibitionOf } from './verdict.ts';
@@ -34,6 +35,25 @@ export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
 /** Returns the policies that are held until a survey of this host succeeds. */
 export const heldForHost = (registry: Registry, atMs: number): readonly Entry[] =>
   allHeld(registry, atMs).filter(({ reason }) => reason.startsWith(HOST_UNSEEN));
+
+/**
+ * The backend noop does not survey the host, so its policies may name a gateway or an admin. If the agent starts with another backend and
+ * cannot see its host, they wait like new policies. Returns the batch that saves and acknowledges this, or undefined if none has to wait.
+ */
+export const holdUnchecked = (state: State, fx: Fx, atMs: number): Batch | undefined => {
+  const held: Entry[] = [];
+  const refused: Refusal[] = [];
+  for (const entry of allDesired(state.registry, atMs)) {
+    if (entry.reason !== 'noop') continue;
+    const why = prohibitionOf(entry, state.agentRules!, state.host, []);
+    if (why?.code !== HOST_UNSEEN) continue;
+    refused.push(hold(state, entry, why, fx));
+    held.push(entry);
+  }
+  if (held.length === 0) return undefined;
+  const nothing = { apply: [], remove: [], renewed: [], admitted: [], positions: [] };
+  return { ...nothing, held, refused, sinceMs: atMs };
+};
 
 /**
  * Brings approved policies into force for the rest of their lifetime. A policy that has become prohibited meanwhile is removed: if it

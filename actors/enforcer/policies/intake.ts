@@ -188,7 +188,13 @@ export const judgeHeldForHost = (state: State, fx: Fx, atMs: number): void => {
   const verifications = waiting.map((entry) => ok({ ...entry, action: 'add' } as const));
   const batch = judgeAll(state, verifications, fx, atMs);
   const refusals = new Map(batch.refused.map((one) => [one.policyId, one]));
-  for (const entry of waiting.filter(({ id }) => !entries.has(id))) {
+  for (const entry of waiting) {
+    const judged = entries.get(entry.id);
+    if (judged !== undefined) {
+      // The policy may have been acknowledged as applied before it was held, and the next acknowledgement needs another id.
+      judged.turn = entry.turn + 1;
+      continue;
+    }
     const why = refusals.get(entry.id);
     if (why !== undefined) entry.reason = codedReason(why);
     Object.assign(entry, { status: 'removed', endedAtMs: atMs });

@@ -1,14 +1,20 @@
 /** An agent that has never seen its host blocks nothing there, says why, and makes up for it as soon as it has. */
+import path from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { approval } from '#actors/enforcer/decisions/approve.ts';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import { type HostNetwork, NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
+import type { Entry } from '#actors/enforcer/policies/registry.ts';
+import { openDisk } from '#actors/enforcer/store/agent-store.ts';
+import { crypto } from '#native/crypto.ts';
+import { genesisCommittee } from '#proto/genesis.ts';
 import { hostCidr, parseIp } from '#proto/ip.ts';
 import type { CliIo } from '#runtime/cli/command.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
+import { keys } from '#test/kit/chain/chain-genesis.ts';
 import type { Agent } from '../../../integration/firewall/agent.ts';
 import { agentHome, viewsOf } from '../agents.ts';
-import { committedPolicy, orderedPolicy, updateOf } from '../policies.ts';
+import { committedPolicy, genesis, orderedPolicy, updateOf } from '../policies.ts';
 
 const policy = committedPolicy();
 const home = agentHome(policy.state.committedMs + 100);
@@ -77,6 +83,36 @@ test('a restart that sees the host makes up for it, too', async () => {
   await home.end();
   const after = await begin();
   expect(after.acks()).toEqual(['applied']);
+});
+
+/** Makes the agent start on its store as it does with a real backend that cannot see the host. */
+const reopenUnseen = async (agent: Agent, over: Partial<Entry> = {}): Promise<void> => {
+  const disk = openDisk(path.join(home.path, 'enforcer', 'enforcer.sqlite'), () => {});
+  const stored = disk.load(home.nowMs);
+  disk.close();
+  const entries = stored.entries.map((entry) => ({ ...entry, ...over }));
+  const chain = { genesis, committee: genesisCommittee(genesis, crypto), pair: keys.enforcer };
+  await agent.tell({ kind: 'opened', ...chain, ...stored, entries, acks: [], host: unseen });
+};
+
+test.each([
+  ['applied', NO_HOST],
+  ['failed default-gateway', { ...NO_HOST, gateways: [hostCidr(parseIp('198.51.100.7')!)] }],
+])('a policy from a run with noop waits for the host, and is then %s', async (outcome, host) => {
+  const agent = await begin();
+  await agent.receive(updateOf(policy));
+  await reopenUnseen(agent);
+  expect(await statusOf(agent)).toEqual([expect.stringMatching(/^held host-unseen/)]);
+  await look(agent, host);
+  expect(agent.acks()).toEqual(['applied', 'failed host-unseen', outcome]);
+  expect(new Set(agent.ackIds).size).toBe(3);
+});
+
+test('a policy that a firewall has enforced stays over a restart that does not see the host', async () => {
+  const agent = await begin();
+  await agent.receive(updateOf(policy));
+  await reopenUnseen(agent, { reason: '' });
+  expect(await viewsOf(agent)).toMatchObject([{ status: 'applied' }]);
 });
 
 test('removals and dry runs wait for nothing, and what is in force stays', async () => {
