@@ -34,7 +34,6 @@ import {
   desiredRules,
   type Entry,
   isActive,
-  observationsOf,
 } from './registry.ts';
 
 /** The maximum number of fetched batches that wait to be judged. */
@@ -313,10 +312,11 @@ const take = (
   // With another expiry this is a new policy, which has taken the id before a tick has ended the old one.
   if (before?.status === 'applied' && before.expiresMs === entry.expiresMs) {
     // A newer proof of a policy in force changes its record, not the firewall.
-    Object.assign(entry, { status: 'applied', reason: before.reason, turn: before.turn });
-    entry.appliedAtMs = before.appliedAtMs;
-    Object.assign(entry, observationsOf(before));
-    batch.renewed.push(entry);
+    // The entry stays the same object, because a write that is under way reports its outcome to that one.
+    const { status, reason, turn, appliedAtMs } = before;
+    Object.assign(before, entry, { status, reason, turn, appliedAtMs });
+    registry.entries.set(entry.id, before);
+    batch.renewed.push(before);
     return false;
   }
   if (before !== undefined) entry.turn = before.turn + 1;

@@ -60,12 +60,6 @@ export const countsOf = ({ knownPackets, collateralPackets }: Entry) => ({
   ...(collateralPackets !== undefined && { collateralPackets }),
 });
 
-/** What the agent has observed of a limit's traffic stays true when a newer proof of it arrives. */
-export const observationsOf = ({ idleSinceMs, isReleased }: Entry) => ({
-  ...(idleSinceMs !== undefined && { idleSinceMs }),
-  ...(isReleased !== undefined && { isReleased }),
-});
-
 /** Call this after a time in which the traffic of a limit was not measured, because the attack may have returned in it. */
 export const restartIdleTime = (entry: Entry): void => {
   if (entry.idleSinceMs !== undefined) entry.idleSinceMs = 0;

@@ -5,12 +5,16 @@ import { noopBackend } from '#actors/enforcer/backends/noop.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { config } from '#actors/enforcer/config.ts';
 import { type Commands, createCore, type Self } from '#actors/enforcer/core.ts';
+import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
 import { crypto } from '#native/crypto.ts';
+import { genesisCommittee } from '#proto/genesis.ts';
 import { decodeAck } from '#proto/wire/ack.ts';
+import { encodeRecords } from '#runtime/bus/record.ts';
 import { recorder } from '#runtime/recorder.ts';
 import { keys } from '#test/kit/chain/chain-genesis.ts';
 import { entryOf } from '../../../integration/firewall/backends.ts';
+import { committedPolicy, genesis, updateOf } from '../policies.ts';
 
 const APART_MS = 2000;
 
@@ -101,6 +105,36 @@ test.each([
   ],
 ])('a policy is acknowledged and saved once more when %s', (_, outcomes, reasons) => {
   expect(reasonsSaid(outcomes)).toEqual(reasons);
+});
+
+test('a newer proof that arrives while a real backend replaces noop does not leave the policy listed as noop', () => {
+  const policy = committedPolicy();
+  const core = createCore(crypto);
+  const state = core.init(config.parse({}));
+  const fx = recorder<Self, Commands>();
+  const tell = (message: Self): void => core.step(state, message, fx, policy.state.committedMs);
+  const receive = (commitProof: Uint8Array, offset: number): Commands['enforce'] => {
+    const value = updateOf(policy, { commitProof });
+    const record = { partition: 0, offset, timestampMs: 0, key: '', headers: {}, value };
+    const fetched = { records: encodeRecords([record]), positions: [offset + 1] };
+    tell({ kind: 'fetched', result: { ok: true, value: { outcome: 'ok', ...fetched } } });
+    return fx.take().find(({ command }) => command === 'enforce')!.argument as Commands['enforce'];
+  };
+  const open = (entries: readonly Entry[]): void => {
+    const disk = { entries, acks: [], admitted: [], positions: [0], sinceMs: 0 };
+    const chain = { genesis, committee: genesisCommittee(genesis, crypto) };
+    tell({ kind: 'opened', pair: keys.enforcer, host: NO_HOST, ...chain, ...disk });
+  };
+  open([]);
+  const batch = receive(policy.proof, 0);
+  tell({ kind: 'enforced', batch, outcomes: [inForce('noop')] });
+  tell({ kind: 'saved', positions: batch.positions, acks: [] });
+  open(batch.apply);
+  expect(receive(policy.later, 1).renewed).toHaveLength(1);
+  const nothing = { missing: [], foreign: 0, packets: NO_PACKETS, effects: new Map() };
+  const found = { ...nothing, outcomes: [inForce('')], isEqual: false, fault: undefined };
+  tell({ kind: 'reconciled', desired: batch.apply, found });
+  expect([...state.registry.entries.values()]).toMatchObject([{ status: 'applied', reason: '' }]);
 });
 
 test('an overloaded backend that fails in changing ways does not have its policies acknowledged at every retry', () => {
