@@ -13,5 +13,11 @@ export default defineActor({
   self: ensemble,
   core: ensembleCore(crypto),
   sends: [telemetry, signer, rules, math, ml, learning],
-  counters: ['batches_bereft', 'batches_expired', 'batches_hurried', 'verdicts_late'],
+  counters: [
+    'batches_bereft',
+    'batches_expired',
+    'batches_hurried',
+    'incidents_evicted',
+    'verdicts_late',
+  ],
 });

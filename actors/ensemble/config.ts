@@ -145,7 +145,9 @@ export const config = z.strictObject({
     .min(16)
     .max(1_048_576)
     .default(4_096)
-    .describe('Incidents to remember; the least recently active one is evicted'),
+    .describe(
+      'Incidents to remember; ended ones are evicted first, then those that were sighted least',
+    ),
   deadlineMs: z
     .int()
     .min(10)

@@ -175,6 +175,8 @@ const report = ({ config, incidents }: Deciding, batch: Pending, told: number, f
   if (batch.windows > 0) {
     fx.gauge('incidents_open', countOngoing(config, incidents, newestMsOf(batch)));
   }
+  if (incidents.displaced > 0) fx.emit('incidents_evicted', incidents.displaced);
+  incidents.displaced = 0;
   if (told > 0) fx.emit('stage_detections', told);
   for (const engine of ENGINES) {
     const silent = abstentions(batch, engine);

@@ -1,5 +1,6 @@
 /** One attack is one incident: all sightings of the same source, target and threat within the cool-down. */
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
+import { makeRoom } from '#proto/make-room.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
 import type { EnsembleConfig } from './config.ts';
@@ -25,6 +26,8 @@ export type Incidents = {
   readonly further: Lru<string, true>;
   readonly limits: RateLimits;
   begun: number;
+  /** Incidents that were evicted while they went on, and that no metric has counted yet. */
+  displaced: number;
   /** A cache of the last sighting. During a flood it repeats. */
   readonly newest: Newest;
 };
@@ -35,6 +38,7 @@ export const newIncidents = (): Incidents => ({
   further: newLru(),
   limits: newLru(),
   begun: 0,
+  displaced: 0,
   newest: { about: undefined, threat: undefined, keys: undefined },
 });
 
@@ -237,6 +241,13 @@ const name = (config: EnsembleConfig, incidents: Incidents, subject: Subject): v
   if (target !== '') touch(incidents.named, target, lastMs, config.incidentsMax);
 };
 
+/** An evicted incident is reported anew when it is next sighted, so the ones that are sighted most often stay. */
+const worthOf = (config: EnsembleConfig, incident: Incident, { lastMs }: Subject): number => {
+  const quietMs = Math.abs(lastMs - incident.lastMs);
+  if (quietMs > config.coolDownS * 1000) return -quietMs;
+  return incident.flowSightings + incident.windowSightings;
+};
+
 /** Adds a sighting, and returns the incident if a report is due. */
 export const sight = (
   config: EnsembleConfig,
@@ -255,7 +266,11 @@ export const sight = (
   const found = find(config, incidents, keys, sighting);
   const key = found ?? keys.own;
   const known = found === undefined ? undefined : peek(incidents.open, found);
-  if (known === undefined) incidents.begun += 1;
+  if (known === undefined) {
+    incidents.begun += 1;
+    const worth = (one: Incident): number => worthOf(config, one, subject);
+    if (makeRoom(incidents.open, key, config.incidentsMax, worth)) incidents.displaced += 1;
+  }
   const incident = known ?? newIncident(incidents.begun, sighting);
   touch(incidents.open, key, incident, config.incidentsMax);
   add(incident, sighting);

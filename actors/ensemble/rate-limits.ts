@@ -4,6 +4,7 @@
  * need one limit.
  */
 import { type Lru, peek, touch } from '#proto/lru.ts';
+import { makeRoom } from '#proto/make-room.ts';
 import { ALL_PORTS, type AttackVector, plainVector } from './attack-vectors.ts';
 import type { EnsembleConfig } from './config.ts';
 import type { Subject } from './subjects.ts';
@@ -57,6 +58,14 @@ const newLimit = (
   };
 };
 
+/** An evicted limit is asked for again at once, so those of the longest floods stay. */
+const worthOf = (config: EnsembleConfig, known: readonly RateLimit[], nowMs: number): number => {
+  const quietMs = Math.min(...known.map(({ seenMs }) => Math.abs(nowMs - seenMs)));
+  if (quietMs > config.coolDownS * 1000) return -quietMs;
+  const { firstMs, seenMs } = known.at(-1)!;
+  return seenMs - firstMs;
+};
+
 /** If `isDue`, the caller must request the limit in a report now, because its next due time has already been set. */
 export type Wanted = { readonly limit: RateLimit; readonly isDue: boolean };
 
@@ -84,6 +93,7 @@ export const limitFor = (
     first ??= limit;
     if (lastMs < limit.dueMs) continue;
     putOff(config, limit, lastMs);
+    makeRoom(limits, target, config.incidentsMax, (other) => worthOf(config, other, lastMs));
     touch(limits, target, standing === undefined ? [limit, ...known] : known, config.incidentsMax);
     return { limit, isDue: true };
   }
