@@ -4,4 +4,10 @@ import { core } from './core.ts';
 import { io } from './io.ts';
 import { math } from './protocol.ts';
 
-export default defineActor({ self: math, core, io, sends: [ensemble] });
+export default defineActor({
+  self: math,
+  core,
+  io,
+  sends: [ensemble],
+  counters: ['baselines_evicted'],
+});

@@ -18,7 +18,8 @@ import {
 } from './habits/habits.ts';
 import { isReplay, readingOf } from './habits/reading.ts';
 import { upgraded } from './habits/upgrade.ts';
-import { accuseHabits, judge, type Memory, newMemory } from './judge.ts';
+import { accuseHabits, judge } from './judge.ts';
+import { type Memory, newMemory } from './memory.ts';
 import type { math } from './protocol.ts';
 import { judgeTries, newTries, type Tries } from './tries/tries.ts';
 
@@ -106,6 +107,8 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
   accuseHabits(judgement, strange.slice(0, Math.max(0, FINDINGS_MAX - findings.length)));
   fx.emit('findings', findings.length);
   fx.gauge('baselines', sizeOf(state.memory.hosts));
+  if (state.memory.displaced > 0) fx.emit('baselines_evicted', state.memory.displaced);
+  state.memory.displaced = 0;
   fx.tell(ensemble, {
     ...verdict,
     ...encodeVerdict(scores, confidences, findings.slice(0, FINDINGS_MAX)),

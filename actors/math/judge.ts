@@ -3,7 +3,7 @@
 import { hex } from '#proto/bytes.ts';
 import { recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import { remembering } from '#proto/known-addresses.ts';
-import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
+import { peek } from '#proto/lru.ts';
 import { newScores, scoreAt, setScore, type Threat } from '#proto/threats.ts';
 import {
   accumulate,
@@ -13,11 +13,11 @@ import {
   deviations,
   learn,
   mahalanobis,
-  newBaseline,
 } from './baseline.ts';
 import type { MathConfig } from './config.ts';
 import type { Accusation } from './habits/habits.ts';
 import type { Reason } from './habits/reasons.ts';
+import { baselineOf, type Memory, sharedOf } from './memory.ts';
 import { type Outcome, outcomesOf, slowOutcomesOf } from './outcomes.ts';
 
 export type Finding = {
@@ -27,13 +27,6 @@ export type Finding = {
   /** `source` means that the flow's destination is a bystander, or one of many. */
   readonly about?: Accusation['about'];
 };
-
-export type Memory = {
-  readonly hosts: Lru<string, Baseline>;
-  /** By side and span. */
-  readonly shared: Map<string, Baseline>;
-};
-export const newMemory = (): Memory => ({ hosts: newLru(), shared: new Map() });
 
 export type Judgement = {
   readonly scores: Float32Array<ArrayBuffer>;
@@ -157,19 +150,6 @@ const keys = new Map<string, ReturnType<typeof remembering<string>>>();
 const keyAt = (place: string): ReturnType<typeof remembering<string>> => {
   const known = keys.get(place) ?? remembering((address) => `${place}/${hex(address)}`);
   keys.set(place, known);
-  return known;
-};
-
-/** Returns the host's baseline and marks it as the most recently used. The least recently used one is evicted. */
-const baselineOf = (memory: Memory, key: string, hostsMax: number): Baseline => {
-  const baseline = peek(memory.hosts, key) ?? newBaseline();
-  touch(memory.hosts, key, baseline, hostsMax);
-  return baseline;
-};
-
-const sharedOf = (memory: Memory, key: string): Baseline => {
-  const known = memory.shared.get(key) ?? newBaseline();
-  memory.shared.set(key, known);
   return known;
 };
 
@@ -306,14 +286,15 @@ const judgeWindow = (
     return;
   }
   const place = `${side[0]}${spanMs}`;
+  const atMs = get.lastMs(view, row);
   const own = baselineOf(
     memory,
     keyAt(place)(view, row * WINDOW.size + WINDOW.offset.address),
     config.hostsMax,
+    atMs,
   );
   const shared = sharedOf(memory, place);
   const values = valuesOf(view, row, scratch.values);
-  const atMs = get.lastMs(view, row);
   if (own.firstMs < 0) own.firstMs = get.firstMs(view, row);
   // The first windows of a host are not full yet. A busy one has enough of them for a baseline, which its full ones would exceed.
   const isFull = Math.abs(atMs - own.firstMs) >= spanMs;

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { deviations, learn, mahalanobis, newBaseline } from '#actors/math/baseline.ts';
 import { config } from '#actors/math/config.ts';
 import { type Commands, core, type Self } from '#actors/math/core.ts';
-import { judge, newMemory, valuesOf } from '#actors/math/judge.ts';
+import { judge, valuesOf } from '#actors/math/judge.ts';
+import { newMemory } from '#actors/math/memory.ts';
 import { entriesOf, peek, sizeOf } from '#proto/lru.ts';
 import { scoreAt } from '#proto/threats.ts';
 import { recorder } from '#runtime/recorder.ts';
@@ -177,4 +178,27 @@ test('a quiet host does not learn a flood sooner because it had one the day befo
   };
   expect(lastScore([])).toBeGreaterThan(0.9);
   expect(lastScore(visits(60_000, 5, 100))).toBeGreaterThan(0.9);
+});
+
+test.each([1.1, 3])('at %d times the bound, most baselines that fit still warm up', (times) => {
+  const few = { ...settings, hostsMax: 100, warmUpSamples: 10 };
+  const memory = newMemory();
+  // Each of these clients has two baselines.
+  const traffic = (network: number, hosts: number, fromS: number): void => {
+    const packets = Array.from({ length: 30 * hosts }, (_, i) =>
+      session(1000 * (fromS + i / hosts), `10.0.${network}.${i % hosts}`, 2_000 + i, B, 443, 400),
+    ).flat();
+    const aggregates = windowsOf(packets.sort((a, b) => a.atMs - b.atMs));
+    judge(few, memory, { flows: 0, windows: rowsOf(aggregates).length, aggregates });
+  };
+  const warm = (sinceS: number): number =>
+    memory.hosts.values.filter(
+      ({ samples, lastMs }) => samples >= few.warmUpSamples && lastMs >= newestMs() - sinceS * 1000,
+    ).length;
+  const newestMs = (): number => Math.max(...memory.hosts.values.map(({ lastMs }) => lastMs));
+  traffic(0, Math.round(50 * times), 0);
+  expect(warm(30)).toBeGreaterThan(50);
+  expect(memory.displaced).toBeGreaterThan(0);
+  traffic(1, 48, 200);
+  expect(warm(30)).toBeGreaterThan(70);
 });
