@@ -1,5 +1,6 @@
-/** Counts events for many keys over a sliding window of capture time. The number of keys is bounded, and the oldest is evicted. */
+/** Counts events for many keys over a sliding window of capture time. The number of keys is bounded. */
 import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
+import { makeRoom } from '#proto/make-room.ts';
 
 export type Tally = {
   readonly windowMs: number;
@@ -17,12 +18,21 @@ export const newTally = (windowMs: number, keysMax: number): Tally => ({
   events: newLru(),
 });
 
+/** Keys whose window has passed are evicted first, then those with the fewest events. */
+const worthOf = ({ windowMs }: Tally, events: readonly number[], timeMs: number): number => {
+  const quietMs = Math.abs(timeMs - events.at(-1)!);
+  return quietMs > windowMs ? -quietMs : events.length;
+};
+
 /**
  * Adds an event and returns how many the key has within `windowMs` of it. The others are kept, because a flow counts at its start and
  * arrives at its end, so long and short flows take turns.
  */
 export const tally = (counts: Tally, key: string, timeMs: number): number => {
   const events = peek(counts.events, key) ?? [];
+  if (events.length === 0) {
+    makeRoom(counts.events, key, counts.keysMax, (other) => worthOf(counts, other, timeMs));
+  }
   if (events.push(timeMs) > EVENTS_MAX) events.shift();
   touch(counts.events, key, events, counts.keysMax);
   let near = 0;

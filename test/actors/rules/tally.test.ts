@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+import { newTally, tally } from '#actors/rules/tally.ts';
+
+test.each([1.1, 3])('clients that take turns are still counted at %d times the bound', (times) => {
+  const counts = newTally(60_000, 200);
+  const reaching = (name: string, clients: number, fromS: number): number => {
+    const reached = new Set<number>();
+    for (let second = fromS; second < fromS + 30; second += 1) {
+      for (let k = 0; k < clients; k += 1) {
+        if (tally(counts, `${name} ${k}`, second * 1000) >= 10) reached.add(k);
+      }
+    }
+    return reached.size;
+  };
+  expect(reaching('bot', 200 * times, 0)).toBeGreaterThan(times < 2 ? 150 : 25);
+  expect(reaching('later', 200, 100)).toBe(200);
+});
