@@ -6,14 +6,28 @@
 import { hex } from '#proto/bytes.ts';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Lru, peek, touch } from '#proto/lru.ts';
+import { makeRoom } from '#proto/make-room.ts';
 import type { FlowRecord, Way } from './record.ts';
 
+type Total = Pick<FlowRecord, 'lastUs' | 'forward' | 'backward'> & {
+  /** The time that the record added to its flow. If the flow goes on, its next record follows after about as long. */
+  readonly spanUs: number;
+  /** How many earlier records of the flow are known. */
+  readonly repeats: number;
+};
+
 /** The newest record of each long flow. */
-export type Totals = Lru<string, Pick<FlowRecord, 'lastUs' | 'forward' | 'backward'>>;
+export type Totals = Lru<string, Total>;
 
 const FLOWS_MAX = 65_536;
 /** No exporter reports an active flow this early, so shorter flows, such as those of a flood, need not be stored. */
 const LONG_US = 1e6;
+
+/** A flow whose next record is overdue has ended. Of the others, those with few and short records are least likely to go on. */
+const worthOf = ({ lastUs, spanUs, repeats }: Total, nowUs: number): number => {
+  const quietUs = Math.abs(nowUs - lastUs);
+  return quietUs > 1.5 * spanUs ? -quietUs : repeats + spanUs / (spanUs + LONG_US);
+};
 
 const added = (now: Way, before: Way): Way => ({
   packets: now.packets - before.packets,
@@ -43,7 +57,11 @@ export const sinceLast = (
   if (lastUs - firstUs < LONG_US) return record;
   const key = `${origin} ${hex(record.addresses)} ${protocol} ${sourcePort} ${destinationPort}`;
   const before = peek(totals, key);
-  touch(totals, key, { lastUs, forward: record.forward, backward: record.backward }, FLOWS_MAX);
+  makeRoom(totals, key, FLOWS_MAX, (other) => worthOf(other, lastUs));
+  const spanUs = Math.abs(lastUs - (before?.lastUs ?? firstUs));
+  const repeats = before === undefined ? 0 : before.repeats + 1;
+  const total = { lastUs, spanUs, repeats, forward: record.forward, backward: record.backward };
+  touch(totals, key, total, FLOWS_MAX);
   if (before === undefined) return record;
   const forward = added(record.forward, before.forward);
   const backward = record.backward && before.backward && added(record.backward, before.backward);

@@ -1,5 +1,8 @@
 /** Exporters that count from the beginning of a flow (octetTotalCount, packetTotalCount), and not from its last record. */
 import { expect, test } from 'vitest';
+import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
+import { sinceLast, type Totals } from '#actors/telemetry/exporters/total-counts.ts';
+import { newLru } from '#proto/lru.ts';
 import {
   data,
   type Field,
@@ -85,4 +88,18 @@ test('what only the other end has added is a flow of that end', () => {
     [0, 120, 10, 1_000, 20, 2_000],
   ] as const;
   expect(told(TOTALS, ...rows)[1]?.slice(3)).toEqual([12, 1_200, 0, 0]);
+});
+
+test('with a tenth more long flows than are remembered, few count in full again', () => {
+  const totals: Totals = newLru();
+  const [flows, addresses] = [72_000, new Uint8Array(0)];
+  const inFull = (minute: number): number => {
+    const forward = { packets: 10 * minute, bytes: 1_000 * minute, flags: undefined };
+    const record = { addresses, firstUs: 0, lastUs: minute * 60e6, forward } as FlowRecord;
+    let count = 0;
+    for (let k = 0; k < flows; k += 1) if (sinceLast(totals, `${k}`, record) === record) count += 1;
+    return count;
+  };
+  expect(inFull(1)).toBe(flows);
+  expect(inFull(2)).toBeLessThan(flows / 3);
 });
