@@ -1,6 +1,6 @@
 /**
  * The state of each exporter and of each of its observation domains, such as a line card, which number their templates and packets
- * separately. All of it is bounded, and the one that was silent longest is evicted.
+ * separately. All of it is bounded.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { newLru } from '#proto/lru.ts';
@@ -66,6 +66,9 @@ export type Domain = {
   empty: number | undefined;
   /** Its records have shown that ulogd sends them. */
   isOfUlogd: boolean;
+  /** How many packets it has sent, and when the last one arrived. */
+  packets: number;
+  heardUs: number;
 };
 
 /** The limits for all exporters together and for each one. A router that keeps changing ports evicts only its own domains. */
@@ -84,9 +87,12 @@ export type Domains = {
   readonly totals: Totals;
   /** Called with the number of sets that are discarded because their template has not arrived. */
   readonly giveUp: (sets: number, domain: Domain) => void;
+  /** Called with a domain that is evicted although it still sends. */
+  readonly displace: (domain: Domain) => void;
 };
-export const newDomains = (giveUp: Domains['giveUp']): Domains => ({
+export const newDomains = (giveUp: Domains['giveUp'], displace: Domains['displace']): Domains => ({
   giveUp,
+  displace,
   exporters: new Map(),
   byName: new Map(),
   newest: undefined,
@@ -94,36 +100,72 @@ export const newDomains = (giveUp: Domains['giveUp']): Domains => ({
   totals: newLru(),
 });
 
-/** Gets or creates the entry for `key` and makes it the newest. The oldest entry is evicted if there are more than `max`. */
-const renewed = <T>(
-  map: Map<string, T>,
-  key: string,
-  max: number,
-  make: () => T,
-): { readonly entry: T; readonly gone: T | undefined } => {
-  const entry = map.get(key) ?? make();
-  map.delete(key);
-  map.set(key, entry);
-  const [oldest] = map.size > max ? map.keys() : [];
-  const gone = oldest === undefined ? undefined : map.get(oldest);
-  if (oldest !== undefined) map.delete(oldest);
-  return { entry, gone };
-};
-
 export const forgetUnread = (domains: Domains, domain: Domain): void => {
   if (domain.unread.length > 0) domains.giveUp(domain.unread.length, domain);
   for (const { bytes } of domain.unread) domains.unreadBytes -= bytes.length;
   domain.unread = [];
 };
 
-const forgetDomain = (domains: Domains, domain: Domain | undefined): void => {
-  if (domain === undefined) return;
-  domains.byName.delete(domain.name);
-  domain.exporter.domains.delete(domain.name);
+/** A domain that has been silent for this long no longer counts as sending. */
+const SILENT_US = 120e6;
+
+/**
+ * The domain that was silent longest, or if all still send, the newest of those with the fewest packets. Exporters send in turn, so
+ * the least recent one is the next, and with one too many none would keep its templates.
+ */
+const leastNeeded = (among: ReadonlyMap<string, Domain>, nowUs: number): Domain => {
+  let least: Domain | undefined;
+  for (const one of among.values()) {
+    if (Math.abs(nowUs - one.heardUs) > SILENT_US) return one;
+    if (least === undefined || one.packets <= least.packets) least = one;
+  }
+  return least!;
+};
+
+const evictOne = (domains: Domains, among: ReadonlyMap<string, Domain>, nowUs: number): void => {
+  const domain = leastNeeded(among, nowUs);
+  const { name, exporter, heardUs } = domain;
+  domains.byName.delete(name);
+  exporter.domains.delete(name);
+  if (exporter.domains.size === 0) domains.exporters.delete(exporter.name);
   forgetUnread(domains, domain);
+  if (Math.abs(nowUs - heardUs) <= SILENT_US) domains.displace(domain);
 };
 
 export type Sender = { readonly address: string; readonly port: number };
+
+/** Gets or creates a domain, and makes it the newest. */
+const renewed = (
+  domains: Domains,
+  sender: Sender,
+  protocol: string,
+  id: number,
+  nowUs: number,
+): Domain => {
+  const { address, port } = sender;
+  const { exporters, byName } = domains;
+  const exporter = exporters.get(address) ?? {
+    name: address,
+    sight: { both: 0, one: 0 },
+    samplings: new Map<number, number>(),
+    domains: new Map<string, Domain>(),
+  };
+  const name = `${address} port ${port} ${protocol} domain ${id}`;
+  const domain = byName.get(name) ?? {
+    ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
+    ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], clock: undefined },
+    ...{ bootUs: undefined, ratesSeen: new Map<number, number>(), flagless: 0 },
+    ...{ empty: 0, isOfUlogd: false, announced: undefined, packets: 0, heardUs: nowUs },
+  };
+  exporter.domains.delete(name);
+  byName.delete(name);
+  if (exporter.domains.size >= OWN_DOMAINS_MAX) evictOne(domains, exporter.domains, nowUs);
+  if (byName.size >= DOMAINS_MAX) evictOne(domains, byName, nowUs);
+  exporters.set(address, exporter);
+  exporter.domains.set(name, domain);
+  byName.set(name, domain);
+  return domain;
+};
 
 /** Returns domain `id` of the exporter at `sender`. A restarted router uses another port, so it starts without templates. */
 export const domainOf = (
@@ -131,29 +173,19 @@ export const domainOf = (
   sender: Sender,
   protocol: string,
   id: number,
+  nowUs: number,
 ): Domain => {
-  const { address, port } = sender;
   const { newest } = domains;
-  if (newest?.id === id && newest.protocol === protocol) {
-    if (newest.sender.port === port && newest.sender.address === address) return newest;
-  }
-  const { entry: exporter } = renewed(domains.exporters, address, DOMAINS_MAX, () => ({
-    name: address,
-    sight: { both: 0, one: 0 },
-    samplings: new Map<number, number>(),
-    domains: new Map<string, Domain>(),
-  }));
-  const name = `${address} port ${port} ${protocol} domain ${id}`;
-  const { entry, gone } = renewed(exporter.domains, name, OWN_DOMAINS_MAX, () => ({
-    ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
-    ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], clock: undefined },
-    ...{ bootUs: undefined, ratesSeen: new Map<number, number>(), flagless: 0 },
-    ...{ empty: 0, isOfUlogd: false, announced: undefined },
-  }));
-  forgetDomain(domains, gone);
-  forgetDomain(domains, renewed(domains.byName, name, DOMAINS_MAX, () => entry).gone);
-  domains.newest = entry;
-  return entry;
+  const isSame =
+    newest?.id === id &&
+    newest.protocol === protocol &&
+    newest.sender.port === sender.port &&
+    newest.sender.address === sender.address;
+  const domain = isSame ? newest : renewed(domains, sender, protocol, id, nowUs);
+  domain.packets += 1;
+  domain.heardUs = nowUs;
+  domains.newest = domain;
+  return domain;
 };
 
 const giveUpOldest = (domains: Domains, domain: Domain): void => {

@@ -20,6 +20,8 @@ export const CUT_OFF =
   'records that are longer than their set are skipped: make the exporter send its templates again';
 export const NO_TEMPLATE =
   'records whose template has not arrived are skipped: configure the exporter to send its templates every minute';
+export const NO_ROOM =
+  'too many exporters send at once, so the templates of some are forgotten: spread them over several sensors';
 
 /** Explains why `recordOf` rejected a record. */
 export const whyRefused = ({ firstUs, lastUs, protocol }: Said, untilUs: number): string => {

@@ -19,7 +19,7 @@ import {
 } from './domain.ts';
 import { type Cells, chooseFamily, hasBothEnds, N, newCells, translate } from './elements.ts';
 import { completeEvent, isMereEvent } from './firewall-events.ts';
-import { ALL_EMPTY, CUT_OFF, NO_ADDRESS, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
+import * as leftOut from './left-out.ts';
 import { clockOf, hasGoneWrong, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
 import { noteStart } from './restart.ts';
@@ -89,7 +89,7 @@ const leaveOut = (why: string, domain: Domain, told: Told): void => {
 /** Validates a flow. An impossible flow is counted and logged, and gives undefined. */
 const checked = (flow: Said, clock: Clock, domain: Domain, told: Told): FlowRecord | undefined => {
   const record = recordOf(flow, untilOf(clock));
-  if (record === undefined) leaveOut(whyRefused(flow, untilOf(clock)), domain, told);
+  if (record === undefined) leaveOut(leftOut.whyRefused(flow, untilOf(clock)), domain, told);
   return record;
 };
 
@@ -105,7 +105,7 @@ const EMPTY_RUN = 100;
 const noteCount = (packets: number, { domain, cells, told }: Message): void => {
   if (domain.empty === undefined || isMereEvent(cells)) return;
   domain.empty = packets > 0 ? undefined : domain.empty + 1;
-  if (domain.empty === EMPTY_RUN) told.say(ALL_EMPTY, domain.name);
+  if (domain.empty === EMPTY_RUN) told.say(leftOut.ALL_EMPTY, domain.name);
 };
 
 /**
@@ -130,10 +130,10 @@ const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
   );
   const isTurned = there?.packets === 0 && back !== undefined && back.packets > 0;
   const forward = isTurned ? back : there;
-  if (forward === undefined && !isMereEvent(cells)) leaveOut(UNCOUNTED, domain, told);
+  if (forward === undefined && !isMereEvent(cells)) leaveOut(leftOut.UNCOUNTED, domain, told);
   if (forward !== undefined) noteCount(forward.packets, message);
   if (forward === undefined || forward.packets === 0) return;
-  if (!hasBothEnds(cells)) return leaveOut(NO_ADDRESS, domain, told);
+  if (!hasBothEnds(cells)) return leaveOut(leftOut.NO_ADDRESS, domain, told);
   translate(cells);
   const times = timesOf(numbers, clock, domain.bootUs);
   const whole = checked(
@@ -200,7 +200,7 @@ const readSet = (
   while (end - at >= template.bytesMin) {
     at = readRecord(template, view, at, end, message.cells);
     if (at === -1) {
-      leaveOut(CUT_OFF, message.domain, message.told);
+      leaveOut(leftOut.CUT_OFF, message.domain, message.told);
       break;
     }
     records += 1;
@@ -315,7 +315,7 @@ const readFlows = (
   const view = viewOf(packet);
   const { name, headBytes } = PROTOCOLS[version];
   const id = version === 5 ? view.getUint16(20, false) : view.getUint32(headBytes - 4, false);
-  const domain = domainOf(domains, sender, name, id);
+  const domain = domainOf(domains, sender, name, id, nowUs);
   const clock = clockOf(view, version, nowUs, domain.clock);
   if (hasGoneWrong(domain.clock, clock)) {
     told.say(`the clock of an exporter is off by ${-clock.offUs / 1e6} s`, domain.name);
@@ -350,7 +350,7 @@ const readSamples = (
 ): Fault => {
   const datagram = datagramOf(view);
   if (datagram === undefined) return 'a packet of sFlow is cut off';
-  const domain = domainOf(domains, sender, 'sFlow', datagram.subAgent);
+  const domain = domainOf(domains, sender, 'sFlow', datagram.subAgent, nowUs);
   const agent = agentOf(domain, datagram.agent, view);
   const first = firstOf(view, datagram.sequence, agent, nowUs);
   // A copy from another sender has a place in that sender's sequence.
@@ -381,10 +381,11 @@ const readPacket = (reading: Reading, packet: Uint8Array, sender: Sender, nowUs:
 };
 
 export const decoder = (told: Told): Decoder => {
-  const domains = newDomains((sets, { name }) => {
+  const giveUp: Domains['giveUp'] = (sets, { name }) => {
     told.count('exporter_sets_unread', sets);
-    told.say(NO_TEMPLATE, name);
-  });
+    told.say(leftOut.NO_TEMPLATE, name);
+  };
+  const domains = newDomains(giveUp, ({ name }) => told.say(leftOut.NO_ROOM, name));
   const sflow = { samples: sampleReader(), agentOf: agents(), firstOf: copies() };
   const reading = { domains, cells: newCells(), ...sflow, told };
   return (packet, sender, nowUs) => {
