@@ -14,7 +14,7 @@ import { resumeAt } from '#runtime/bus/resuming.ts';
 import { completeIfSettled, onProjector, tellOpen } from './completion.ts';
 import type { FeedbackConfig } from './config.ts';
 import { applyDeadlines, ENDS_DEADLINE_MS, onBacklog } from './deadlines.ts';
-import { newLedger, settle, takeChanges, unacked } from './ledger.ts';
+import { finish, newLedger, settle, takeChanges, unacked } from './ledger.ts';
 import { learning } from './protocol.ts';
 import { hear, recall } from './records.ts';
 import {
@@ -59,7 +59,7 @@ const opened = (state: State, message: Opened, fx: Fx, atMs: number): void => {
   for (const entry of message.heights) ledger.heights.set(entry.height, entry);
   for (const track of message.policies) ledger.policies.set(track.id, track);
   ledger.outcomes.push(...message.outcomes);
-  for (const [id, final] of message.finished) ledger.finished.set(id, final);
+  for (const [id, final] of message.finished) finish(ledger, id, final);
   state.roles = roleBook(message.genesis);
   state.genesisS = Math.floor(message.genesis.timeMs / MS_PER_S);
   recall(state, message.missed, fx, atMs);

@@ -3,6 +3,7 @@
  * acknowledgement. The module does no I/O, and collects all changes for the caller to store.
  */
 import { NOT_CANARY } from '#proto/ack-codes.ts';
+import { type Lru, newLru, peek, put } from '#proto/lru.ts';
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { type Anomaly, believersNeeded, isTerminal, type Report, report } from './lifecycle.ts';
 import type { LifecycleState } from './protocol.ts';
@@ -66,7 +67,7 @@ export type Ledger = {
    * Final states by id, oldest first. Only commits can still change these anomalies. `disputed` means that a validator has
    * rejected a committed one, and that this has been logged.
    */
-  readonly finished: Map<string, LifecycleState | 'disputed'>;
+  readonly finished: Lru<string, LifecycleState | 'disputed'>;
   /** The newest final states, true = committed, oldest first. */
   outcomes: boolean[];
   changes: Changes;
@@ -92,7 +93,7 @@ export const newLedger = (): Ledger => ({
   settledHeight: 0,
   policies: new Map(),
   early: new Map(),
-  finished: new Map(),
+  finished: newLru(),
   outcomes: [],
   changes: noChanges(),
 });
@@ -106,8 +107,7 @@ export const takeChanges = (ledger: Ledger): Changes => {
 
 export const finish = (ledger: Ledger, id: string, state: LifecycleState): void => {
   ledger.open.delete(id);
-  ledger.finished.set(id, state);
-  bounded(ledger.finished, FINISHED_MAX);
+  put(ledger.finished, id, state, FINISHED_MAX);
 };
 
 const countOutcome = ({ outcomes }: Ledger, { state }: Anomaly, windowMax: number): void => {
@@ -136,8 +136,8 @@ const bounded = <K, V>(map: Map<K, V>, max: number): void => {
 
 /** Whether this report is the first rejection of a committed anomaly. The anomaly keeps its state. */
 export const disputes = (ledger: Ledger, id: string, word: Report): boolean => {
-  if (word.kind !== 'rejected' || ledger.finished.get(id) !== 'COMMITTED') return false;
-  ledger.finished.set(id, 'disputed');
+  if (word.kind !== 'rejected' || peek(ledger.finished, id) !== 'COMMITTED') return false;
+  put(ledger.finished, id, 'disputed', FINISHED_MAX);
   return true;
 };
 
@@ -149,7 +149,7 @@ export const say = (
   context: { readonly validators: number; readonly windowMax: number; readonly atMs: number },
 ): ReturnType<typeof report> => {
   const anomaly = ledger.open.get(id);
-  const final = ledger.finished.get(id);
+  const final = peek(ledger.finished, id);
   if (final !== undefined) {
     const isCommitted = final === 'COMMITTED' || final === 'disputed';
     // Only the store still has the anomaly, and applies the commit.

@@ -2,6 +2,7 @@
 
 import { HARMS_CLIENTS } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
+import { holds } from '#proto/lru.ts';
 import { rolesBy } from '#proto/roles.ts';
 import { messageId } from '#proto/wire/ai-signature.ts';
 import { decodeControl, verifyControl } from '#proto/wire/control.ts';
@@ -68,7 +69,7 @@ export const recall = (state: State, missed: Missed, fx: Fx, atMs: number): void
   const { reports, acks, repeated, committedLate, outcomes } = missed;
   for (const [id, final] of repeated) finish(ledger, id, final);
   for (const id of committedLate) {
-    if (ledger.finished.has(id)) ledger.finished.set(id, 'COMMITTED');
+    if (holds(ledger.finished, id)) finish(ledger, id, 'COMMITTED');
     fx.emit('anomalies_committed', 1);
   }
   if (outcomes !== undefined) recount(ledger, outcomes, state.config.acceptanceWindow);
@@ -95,7 +96,7 @@ const published = (state: State, record: BusRecord, fx: Fx, atMs: number): void 
   if (!verified.ok) return refused(fx, 'anomalies', verified.error.code);
   const event = verified.value;
   const id = messageId(event.producerId, event.contentHash, state.crypto);
-  if (state.ledger.open.has(id) || state.ledger.finished.has(id)) return;
+  if (state.ledger.open.has(id) || holds(state.ledger.finished, id)) return;
   const detectedAtMs = state.detected.get(hex(event.contentHash)) ?? record.timestampMs;
   const anomaly: Anomaly = {
     id,

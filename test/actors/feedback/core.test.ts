@@ -4,6 +4,7 @@ import { createCore } from '#actors/feedback/core.ts';
 import type { Commands, HeardTopic, Self } from '#actors/feedback/state.ts';
 import { crypto } from '#native/crypto.ts';
 import { hex, utf8 } from '#proto/bytes.ts';
+import { holds } from '#proto/lru.ts';
 import { err, ok } from '#proto/result.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { BEGINNING } from '#runtime/bus/protocol.ts';
@@ -54,7 +55,7 @@ const arrive = (topic: HeardTopic, ...values: Uint8Array[]): void => {
   core.step(state, { kind: 'saved', records: finished, missed: NOTHING_STORED.missed }, fx, 11);
 };
 const stateOf = () =>
-  state.ledger.finished.has(id) ? 'finished' : state.ledger.open.get(id)?.state;
+  holds(state.ledger.finished, id) ? 'finished' : state.ledger.open.get(id)?.state;
 
 test('its levels are there for whoever asks for metrics as soon as it is ready', () => {
   const gauges = began().said.filter(({ effect }) => effect === 'gauge');

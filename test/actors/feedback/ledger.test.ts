@@ -2,6 +2,8 @@
 import { expect, test } from 'vitest';
 import {
   EARLY_MAX,
+  FINISHED_MAX,
+  finish,
   type Ledger,
   newLedger,
   recount,
@@ -92,4 +94,16 @@ test('validators whose commits are read late do not make a forgotten block wait 
   expect(unseenPolicies(ledger)).toBe(1);
   sawPolicy(ledger, 'p1', 1, 0);
   expect(unseenPolicies(ledger)).toBe(0);
+});
+
+test('a detection ends about as cheaply beyond the bound as below it', () => {
+  const ledger = newLedger();
+  const costOf = (round: number): number => {
+    const before = process.cpuUsage();
+    for (let k = 0; k < FINISHED_MAX; k += 1) finish(ledger, `${round} ${k}`, 'COMMITTED');
+    const { user, system } = process.cpuUsage(before);
+    return user + system;
+  };
+  const below = costOf(0);
+  expect(costOf(1)).toBeLessThan(10 * below);
 });

@@ -7,6 +7,7 @@ import { EARLY_MAX, say, settle, unacked, unseenPolicies } from '#actors/feedbac
 import type { AnomalyView } from '#actors/feedback/lifecycle.ts';
 import type { Commands, HeardTopic, Self } from '#actors/feedback/state.ts';
 import { crypto } from '#native/crypto.ts';
+import { clear, peek } from '#proto/lru.ts';
 import { ok } from '#proto/result.ts';
 import { encodeRecords } from '#runtime/bus/record.ts';
 import { recorder } from '#runtime/recorder.ts';
@@ -74,7 +75,7 @@ test('commits count however far they are read ahead of their anomalies', async (
   for (let n = 0; n < EARLY_MAX; n++) say(ledger, `later-${n}`, word, context);
   await hear('anomalies', anomaly());
   await save();
-  expect(ledger.finished.get(id)).toBe('COMMITTED');
+  expect(peek(ledger.finished, id)).toBe('COMMITTED');
 });
 
 test('commits that were read before a restart count, and no deadline comes before them', async () => {
@@ -84,12 +85,12 @@ test('commits that were read before a restart count, and no deadline comes befor
     await step({ kind: 'sweep' });
   }
   await save();
-  expect(ledger.finished.get(id)).toBe('COMMITTED');
+  expect(peek(ledger.finished, id)).toBe('COMMITTED');
 });
 
 test('they count after a crash just when their anomaly was saved', async () => {
   const { ledger } = await start(await (await restarted()).stop());
-  expect(ledger.finished.get(id)).toBe('COMMITTED');
+  expect(peek(ledger.finished, id)).toBe('COMMITTED');
 });
 
 const REJECTIONS = [0, 1].map((validator) => verdict(validator, false, 'timestamp'));
@@ -109,7 +110,7 @@ test('a detection that is committed after its timeout is COMMITTED, but not on t
   await save();
   const { state, height, transitions } = await stored();
   expect([state, height, transitions.at(-2)?.state]).toEqual(['COMMITTED', 1, 'TIMEOUT']);
-  expect([ledger.finished.get(id), ledger.outcomes]).toEqual(['COMMITTED', [true]]);
+  expect([peek(ledger.finished, id), ledger.outcomes]).toEqual(['COMMITTED', [true]]);
 });
 
 test.each(['arc', 'rca', 'c-ar', 'ar-c'])(
@@ -134,7 +135,7 @@ test('a detection that is read again keeps its end, although memory has forgotte
   await save();
   const ended = await stored();
   // This is what FINISHED_MAX newer detections do.
-  ledger.finished.clear();
+  clear(ledger.finished);
   await hear('anomalies', anomaly());
   await save();
   expect(await stored()).toEqual(ended);
