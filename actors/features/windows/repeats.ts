@@ -4,7 +4,7 @@
  */
 import { REPEATS_MAX, REPEATS_UNIT } from '#proto/flow-batch.ts';
 import type { Segment } from './segment.ts';
-import { isRequest, isWeb, type Turn } from './turn.ts';
+import { CONTROL_BYTES_MAX, isRequest, isWeb, type Turn } from './turn.ts';
 
 /** A repeated exchange: the request's size or hash, the response's size, and a count that other exchanges reduce. */
 type Run = { asked: number; answerBytes: number; length: number };
@@ -14,7 +14,7 @@ export type Repeats = {
   readonly requests: Run;
   readonly connections: Run;
   second: number;
-  /** The run of requests holds a request and its response, not a step of TLS that all connections share. */
+  /** The run of requests has repeated a request and its response, not a step of TLS that all connections share. */
   isOfContent: boolean;
 };
 
@@ -82,14 +82,14 @@ const noteRequest = (repeats: Repeats, p: Segment, turn: Turn): void => {
   const isControl = tlsTurn > 0 && !isRequest(turn, p.payloadBytes);
   const isContent = !isControl && (tlsTurn === 0 || tlsTurn > OPENING_TURNS);
   if (!isContent && repeats.isOfContent) {
-    // The alert that closes a connection follows its last response.
-    const fits = isControl || p.payloadBytes === requests.asked;
-    if (fits && readBytes === requests.answerBytes) extend(requests, requests.asked, readBytes);
+    const fits = p.payloadBytes === requests.asked && readBytes === requests.answerBytes;
+    // The alert that closes a connection follows its last response, which may be the only one that differs.
+    if (fits || isControl) extend(requests, requests.asked, readBytes);
     return;
   }
   extend(requests, p.payloadBytes, readBytes);
   if (p.payloadBytes === requests.asked && readBytes === requests.answerBytes)
-    repeats.isOfContent = isContent;
+    repeats.isOfContent = isContent && requests.length > 0;
 };
 
 /** Follows a packet of a conversation that the client has begun. */
@@ -100,7 +100,10 @@ export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   const { requests } = repeats;
   if (turn.asked) noteRequest(repeats, p, turn);
   if (!turn.closed) return;
-  if (endsInRun(requests, turn)) extend(requests, requests.asked, turn.lastAnswerBytes);
+  // Where no handshake interrupts the run, a last response that differs has to.
+  const endsTls = turn.helloBytes > 0 && turn.lastAnswerBytes > CONTROL_BYTES_MAX;
+  if ((endsTls && repeats.isOfContent) || endsInRun(requests, turn))
+    extend(requests, requests.asked, turn.lastAnswerBytes);
   const slackBytes = turn.helloBytes > 0 ? SIGNATURE_SLACK_BYTES : 0;
   extend(repeats.connections, turn.initiatorBytes, turn.answerBytes, slackBytes);
 };

@@ -151,7 +151,7 @@ export const isWeb = ({ speech }: Turn): boolean =>
   speech === SPEECH.secret;
 
 /** A TLS record this short closes a connection or pings a WebSocket. The shortest HTTP/2 request has 34 bytes. */
-const CONTROL_BYTES_MAX = 31;
+export const CONTROL_BYTES_MAX = 31;
 
 export const isRequest = (turn: Turn, payloadBytes: number): boolean =>
   turn.asked && isWeb(turn) && (turn.speech !== SPEECH.secret || payloadBytes > CONTROL_BYTES_MAX);

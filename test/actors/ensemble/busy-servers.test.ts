@@ -289,3 +289,39 @@ test.each([
   const { incidents } = await judged(overNewSessions(fetches));
   expect(incidents.map(({ threat }) => threat)).toEqual(threats);
 });
+
+type Exchanges = { readonly equal: number; readonly end: 'alert' | 'FIN' | 'nothing' };
+
+/** Over TLS 1.2, each connection has `equal` exchanges of one size, such as a challenge for a password, and then fetches a file. */
+const filesAfter =
+  ({ equal, end }: Exchanges) =>
+  (scene: Scene): void => {
+    const { rng, beganUs } = scene;
+    const site = { server: scene.inside(3), port: 443 };
+    visitors(scene, site, 1, beganUs, beganUs + 50e6);
+    for (let k = 0; k < 30; k += 1) {
+      const client = scene.outside();
+      for (let atS = 32 + rng.unit(); atS < 47; atS += (equal + 1) / 4) {
+        const line = talk(scene, { ...site, client, atUs: beganUs + atS * 1e6, tripUs: 500 });
+        line.open();
+        line.say('client', 517, '\x16\x03\x01');
+        line.say('server', 1_400, '\x16\x03\x03');
+        line.say('client', 93, '\x16\x03\x03');
+        line.say('server', 258, '\x16\x03\x03');
+        for (let i = 0; i <= equal; i += 1) {
+          line.say('client', 200, '\x17\x03\x03');
+          line.say('server', i < equal ? 420 : rng.between(600, 1_400), '\x17\x03\x03');
+        }
+        if (end === 'alert') line.say('client', 31, '\x15\x03\x03');
+        if (end !== 'nothing') line.close('client');
+      }
+    }
+  };
+
+test.each<Exchanges>([
+  { equal: 1, end: 'nothing' },
+  { equal: 3, end: 'alert' },
+  { equal: 3, end: 'FIN' },
+])('clients that fetch another file in each TLS session are no bots: %j', async (exchanges) => {
+  expect((await judged(filesAfter(exchanges))).incidents).toEqual([]);
+});
