@@ -34,8 +34,8 @@ export type Series = {
   between?: number;
   /** The newest call was too large for a beacon, or went to a popular server. */
   isHarmless?: boolean;
-  /** The result of `isPartOfPolling`, which searches all series and is therefore asked once. */
-  isPartOfPolling?: boolean;
+  /** The call at which `isPartOfPolling` last held, s. That searches all series, so its answer stands while this call is kept. */
+  polledS?: number;
 };
 
 export type Callbacks = {
@@ -150,7 +150,7 @@ const hiddenRhythmOf = ({ atS }: Series): Spread | undefined => {
   return isBounded && spread.share <= HIDDEN_SPREAD_MAX ? spread : undefined;
 };
 
-/** Programs vary their timers by up to a fifth, so that their installations do not all call at once. */
+/** Programs vary their timers by about a tenth either way, so that their installations do not all call at once. */
 const TIMER_SPREAD_MAX = 0.1;
 
 const isSameSize = (some: readonly number[], others: readonly number[]): boolean =>
@@ -307,8 +307,11 @@ export const listen = (
   const isStranger = (contact.clues & (CLUE.lone | CLUE.numbered)) !== 0;
   if (!isStranger && isStream(series, gapS)) return undefined;
   if (!isStranger && plain === undefined) {
-    series.isPartOfPolling ??= isPartOfPolling(callbacks.series, series, contact);
-    if (series.isPartOfPolling) return undefined;
+    if (series.polledS !== undefined && series.polledS >= series.atS[0]!) return undefined;
+    if (isPartOfPolling(callbacks.series, series, contact)) {
+      series.polledS = contact.beganS;
+      return undefined;
+    }
   }
   host.beaconS = contact.beganS;
   const calls = series.atS.length;

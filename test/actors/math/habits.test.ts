@@ -75,6 +75,16 @@ test.each([[[15]], [[15, 17, 16, 18, 15.5]]])(
   },
 );
 
+test('polling that has ended does not excuse a later beacon to one of its addresses', () => {
+  const polls = amongAddresses([15]);
+  let { atS } = polls.at(-1)!;
+  const beacon = Array.from({ length: 60 }, (_, i) => {
+    atS += 15 * TURNS[i % TURNS.length]!;
+    return { atS, to: MASTER };
+  });
+  expect(isMasterAccused([...polls, ...beacon])).toBe(true);
+});
+
 test.each([
   ['its sleeps are random', amongAddresses([9, 22, 12, 19, 15, 10, 21])],
   ['they get other messages', amongAddresses([15], { up: 700 })],
