@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { FEATURE_NAMES } from '#proto/features.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Captured, ethernet, ip4, pcap, tcp } from '#test/kit/traffic/packets.ts';
+import { captureBytes, fileOf, scenarioNamed } from '#test/lab/scenarios.ts';
 import { findingsIn } from '../../bench/detection/evaluation/findings.ts';
 import { runsIn } from '../../bench/detection/evaluation/run.ts';
 import { type FileRun, reportOf } from '../../bench/detection/evaluation/score.ts';
@@ -188,4 +189,15 @@ test('tables are joined only where their names have dates, which give their orde
     folderWith(Object.fromEntries(names.map((name) => [`${name}.csv`, table]))),
   );
   expect(joins).toEqual([expect.stringMatching(/: c_2024-01-30.csv, c_2024-01-31.csv$/)]);
+});
+
+test('packets that are cut off are told of, except in the generated captures of the lab', async () => {
+  const folder = temporaryFolder();
+  onTestFinished(() => folder.remove());
+  const scenario = scenarioNamed('vertical-syn');
+  const capture = captureBytes(scenario, 'development', 1);
+  writeFileSync(path.join(folder.path, fileOf(scenario, 'development', 1)), capture);
+  writeFileSync(path.join(folder.path, 'own.pcap'), capture);
+  const { said } = await evaluate(folder.path);
+  expect(said).toEqual([expect.stringMatching(/own\.pcap: .* are cut off after 160 bytes/)]);
 });

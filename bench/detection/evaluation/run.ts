@@ -121,6 +121,9 @@ export type Judging = Input & {
   readonly dates?: DateOrder | undefined;
 };
 
+/** The lab cuts off only filler, which would make its captures thirty times as large. */
+const LAB_SNAPPED = /__lab-[^/]*\.pcap: \d+ of \d+ packets are cut off after /;
+
 /**
  * Judges the first file, with the further pieces of its recording, if it was cut into some, and says how many files that
  * were. Throws where nothing in it can be used.
@@ -137,7 +140,7 @@ const runNext = async (
     emit: () => undefined,
     // Lines with fields are examples; one without them sums them up.
     log: (level, text, fields) =>
-      level === 'warn' && fields === undefined ? say(text) : undefined,
+      level === 'warn' && fields === undefined && !LAB_SNAPPED.test(text) ? say(text) : undefined,
   };
   const reading = recordingReading(files, 0, (file, index) =>
     fileReading(source, file, index, BATCH_MAX, labels, report),
