@@ -38,7 +38,7 @@ export const heldForHost = (registry: Registry, atMs: number): readonly Entry[] 
 
 /**
  * The backend noop does not survey the host, so its policies may name a gateway or an admin. If the agent starts with another backend and
- * cannot see its host, they wait like new policies. Returns the batch that saves and acknowledges this, or undefined if none has to wait.
+ * cannot see its host, they wait for a survey. Returns the batch that saves and acknowledges this, or undefined if none has to wait.
  */
 export const holdUnchecked = (state: State, fx: Fx, atMs: number): Batch | undefined => {
   const held: Entry[] = [];
@@ -56,23 +56,15 @@ export const holdUnchecked = (state: State, fx: Fx, atMs: number): Batch | undef
 };
 
 /**
- * Brings approved policies into force for the rest of their lifetime. A policy that has become prohibited meanwhile is removed: if it
- * stayed held, its approval could unexpectedly bring it into force after a later restart.
+ * Brings held policies into force for the rest of their lifetime, whatever the limits say. A policy that has become prohibited meanwhile
+ * is removed: if it stayed held, its approval could unexpectedly bring it into force after a later restart.
  */
-export const approved = (
-  state: State,
-  { by }: Extract<Self, { kind: 'approved' }>,
-  fx: Fx,
-  atMs: number,
-): void => {
-  state.approved = by;
+export const release = (state: State, entries: readonly Entry[], atMs: number): Batch => {
   const apply: Entry[] = [];
   const held: Entry[] = [];
   const refused: Refusal[] = [];
-  const admitted: Admission[] = [];
   const allowed = allowances(state.registry, atMs);
-  for (const entry of allHeld(state.registry, atMs)) {
-    if (!by.has(entry.id)) continue;
+  for (const entry of entries) {
     const why = prohibitionOf(entry, state.agentRules!, state.host, allowed);
     if (why !== undefined) {
       // A policy that only waits for the host survey stays held, and is judged again after the survey.
@@ -85,12 +77,28 @@ export const approved = (
     entry.status = 'pending';
     entry.reason = '';
     entry.turn++;
-    admitted.push(recordAdmission(state.admissions, admissionOf(entry.rule, state.crypto, atMs)));
     apply.push(entry);
-    fx.log('warn', 'a held policy is approved', { id: entry.id, by: by.get(entry.id) });
   }
-  if (apply.length + refused.length === 0) return;
   state.activeTotals = undefined;
-  const nothing = { remove: [], renewed: [], positions: [] };
-  fx.io('enforce', { apply, held, refused, admitted, ...nothing, sinceMs: atMs });
+  const nothing = { remove: [], renewed: [], admitted: [], positions: [] };
+  return { ...nothing, apply, held, refused, sinceMs: atMs };
+};
+
+/** Releases the held policies that a person has approved. */
+export const approved = (
+  state: State,
+  { by }: Extract<Self, { kind: 'approved' }>,
+  fx: Fx,
+  atMs: number,
+): void => {
+  state.approved = by;
+  const entries = allHeld(state.registry, atMs).filter(({ id }) => by.has(id));
+  if (entries.length === 0) return;
+  const batch = release(state, entries, atMs);
+  const admitted: Admission[] = [];
+  for (const { id, rule } of batch.apply) {
+    admitted.push(recordAdmission(state.admissions, admissionOf(rule, state.crypto, atMs)));
+    fx.log('warn', 'a held policy is approved', { id, by: by.get(id) });
+  }
+  fx.io('enforce', { ...batch, admitted });
 };

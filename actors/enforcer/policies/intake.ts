@@ -19,7 +19,7 @@ import { followTrace, onFetched, poll, traceOf } from '#runtime/bus/subscription
 import { type Admission, admissionOf } from '../guardrails/admission.ts';
 import { countLastMinute, recordAdmission } from '../guardrails/admission-history.ts';
 import { admissionCap } from '../guardrails/admission-limits.ts';
-import { heldForHost, hold } from '../guardrails/held-policies.ts';
+import { heldForHost, hold, release } from '../guardrails/held-policies.ts';
 import { cutOffPeers } from '../guardrails/protected-addresses.ts';
 import { type Allowance, judge, type Verdict } from '../guardrails/verdict.ts';
 import { type Refusal, verifierOf } from '../proof/verification.ts';
@@ -177,23 +177,20 @@ const honourMissed = (
   for (const refusal of ended?.refused ?? []) batch.refused.push(refusal);
 };
 
-/** Once a host survey has succeeded, judges the policies that were held for it as if they had just arrived. */
+/** Once a host survey has succeeded, judges the policies that were held for it. */
 export const judgeHeldForHost = (state: State, fx: Fx, atMs: number): void => {
   if (state.host.unseen !== undefined) return;
   const { entries } = state.registry;
+  // The limits have counted a policy that was applied before, and would now hold it because of itself.
+  const counted = heldForHost(state.registry, atMs).filter(({ appliedAtMs }) => appliedAtMs > 0);
+  if (counted.length > 0) fx.io('enforce', release(state, counted, atMs));
   const waiting = heldForHost(state.registry, atMs);
   if (waiting.length === 0) return;
   for (const { id } of waiting) entries.delete(id);
   const verifications = waiting.map((entry) => ok({ ...entry, action: 'add' } as const));
   const batch = judgeAll(state, verifications, fx, atMs);
   const refusals = new Map(batch.refused.map((one) => [one.policyId, one]));
-  for (const entry of waiting) {
-    const judged = entries.get(entry.id);
-    if (judged !== undefined) {
-      // The policy may have been acknowledged as applied before it was held, and the next acknowledgement needs another id.
-      judged.turn = entry.turn + 1;
-      continue;
-    }
+  for (const entry of waiting.filter(({ id }) => !entries.has(id))) {
     const why = refusals.get(entry.id);
     if (why !== undefined) entry.reason = codedReason(why);
     Object.assign(entry, { status: 'removed', endedAtMs: atMs });

@@ -108,6 +108,19 @@ test.each([
   expect(new Set(agent.ackIds).size).toBe(3);
 });
 
+test('a policy from a run with noop is not counted against the limits a second time', async () => {
+  const agent = await begin({ perMinuteMax: 2 });
+  const [first, second] = ['first', 'second'].map((id) => {
+    const guardrails = { ttl_seconds: 600, rate_limit: { window_s: 600, max_actions: 1 } };
+    return updateOf(orderedPolicy({ policy_id: id, ...(id === 'first' && { guardrails }) }).added);
+  });
+  await agent.receive(first!);
+  await reopenUnseen(agent);
+  await look(agent, NO_HOST);
+  await agent.receive(second!);
+  expect(agent.acks()).toEqual(['applied', 'failed host-unseen', 'applied', 'applied']);
+});
+
 test('a policy that a firewall has enforced stays over a restart that does not see the host', async () => {
   const agent = await begin();
   await agent.receive(updateOf(policy));
