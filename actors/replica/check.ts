@@ -11,7 +11,7 @@ import {
   type TopologyView,
   type TopologyWarn,
 } from '#runtime/topology/view.ts';
-import type { ReplicaConfig } from './config.ts';
+import { type ReplicaConfig, TIMEOUT_MS } from './config.ts';
 
 const PORT_MAX = 65_535;
 
@@ -43,6 +43,8 @@ const ofPeers = ({ name, peers }: ReplicaConfig): CheckMessage[] =>
 const ofTimeouts = ({ timeoutMs, timeoutMinMs, timeoutMaxMs }: ReplicaConfig): CheckMessage[] => {
   const capped = `no view waits longer than ${timeoutMaxMs} ms: raise timeoutMaxMs too`;
   if (timeoutMinMs > timeoutMaxMs) return [{ path: 'timeoutMinMs', message: capped }];
+  // Whoever moves only a bound wants it to override the default.
+  if (timeoutMs === TIMEOUT_MS) return [];
   if (timeoutMs > timeoutMaxMs) return [{ path: 'timeoutMs', message: capped }];
   if (timeoutMs >= timeoutMinMs) return [];
   const message = `after the first commit views wait at least ${timeoutMinMs} ms, not ${timeoutMs}: lower timeoutMinMs, or raise timeoutMs`;

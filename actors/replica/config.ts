@@ -1,5 +1,7 @@
 import { z } from 'zod';
 
+export const TIMEOUT_MS = 1000;
+
 export const config = z.strictObject({
   name: z.string().min(1).describe('Name of this validator in the genesis file'),
   key: z.string().min(1).describe('Private key: a PEM file in <dataDir>/keys, or an absolute path'),
@@ -12,7 +14,7 @@ export const config = z.strictObject({
     .startsWith('/')
     .default('/cybermesh/consensus/1')
     .describe('Protocol id of the libp2p streams between validators'),
-  timeoutMs: z.int().min(50).default(1000).describe('Initial view timeout'),
+  timeoutMs: z.int().min(50).default(TIMEOUT_MS).describe('Initial view timeout'),
   timeoutMinMs: z.int().min(50).default(500).describe('Shortest view timeout'),
   timeoutMaxMs: z.int().min(100).default(30_000).describe('Longest view timeout'),
   heartbeatMs: z.int().min(50).default(500).describe('Interval between heartbeats'),

@@ -107,3 +107,8 @@ test('view timeouts that contradict each other are warned of', async () => {
     expect.stringMatching(/^v3\.replica\.config\.timeoutMinMs: .*raise timeoutMaxMs/),
   ]);
 });
+
+test('a bound of the view timeout may be moved past an initial timeout that nobody has set', async () => {
+  const set = ['v1.replica.config.timeoutMinMs=2000', 'v2.replica.config.timeoutMaxMs=800'];
+  expect(await warningsWith(...set)).toEqual([]);
+});
