@@ -124,17 +124,19 @@ const openFile = (path: string): DatabaseSync => {
 
 const SQLITE_NOTADB = 26;
 
+/** SQLite reports a page that the disk did not deliver as a bad one, so the file may be intact. */
 const damaged = (path: string, reason: string): StoreError => {
+  const cause = 'the file is damaged, or the disk failed to read it';
   const remedy =
-    'stop the node and move it away, after reading what is lost with it (docs/recovery.md#a-store-is-damaged)';
-  return new StoreError('damaged', path, `${reason}; the file is damaged: ${remedy}`);
+    'if the error persists on a sound disk, stop the node and move it away, after reading what is lost with it (docs/recovery.md#a-store-is-damaged)';
+  return new StoreError('damaged', path, `${reason}; ${cause}: ${remedy}`);
 };
 
 /** Distinguishes a full or read-only disk and a missing write permission from a damaged file. */
 export const openingFault = (cause: unknown, path: string, otherwise: StoreErrorCode): Error => {
   const fault = diskFault(cause, path);
   if (fault instanceof DiskRefusal || fault instanceof StoreError) return fault;
-  // Other failures, such as a lock or a failed read, may pass, so they must not lead anybody to give the file up.
+  // Other failures, such as a lock, may pass, so they must not lead anybody to give the file up.
   if (isBadPage(fault) || sqliteCode(fault) === SQLITE_NOTADB)
     return damaged(path, reasonOf(fault));
   if (!isReadOnly(fault, path)) return new StoreError(otherwise, path, reasonOf(fault));

@@ -135,6 +135,14 @@ const malformed = (): never => {
   throw Object.assign(new Error('database disk image is malformed'), { errcode: 11 });
 };
 
+test('the remedy for a damaged file warns that a failing disk looks the same', () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(loadSqlite().StatementSync.prototype, 'get').mockImplementation(malformed);
+  expect(() => openStore(join(folder, 'sound.db'), { migrations: [FIRST] })).toThrow(
+    /disk failed to read it: if the error persists on a sound disk, .*move it away/,
+  );
+});
+
 test('one failed read is not taken for damage, neither at opening nor in a query', () => {
   onTestFinished(() => void vi.restoreAllMocks());
   const path = join(folder, 'reads.db');
