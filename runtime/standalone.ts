@@ -112,8 +112,8 @@ export const specOf = (options: SystemOptions): SystemSpec => {
   if (kafka !== undefined) parsed(kafkaOptions, kafka, 'kafka');
   const root = withMailboxes(lines, { me: node.name, kafka });
   return {
-    offHeapMb: node.threads.offHeapMb,
     ...rest,
+    offHeapMb: rest.offHeapMb ?? node.threads.offHeapMb,
     ...(kafka && { kafka }),
     root,
     node: {

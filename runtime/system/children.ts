@@ -144,7 +144,8 @@ export class Children {
     predecessor: Promise<void> | undefined,
   ): Promise<{ readonly begun: Promise<void> }> {
     const { childOf, checkHere, checkPhases } = await import('../child-spec.ts');
-    const spec = childOf('children' in given ? given : { actor: of, ...given }, under);
+    const named = 'children' in given ? given : { ...given, actor: given.actor ?? of };
+    const spec = childOf(named, under);
     checkHere(spec);
     checkPhases(spec, this.spec.shutdown ?? SHUTDOWN_PHASES);
     await predecessor;

@@ -35,6 +35,7 @@ test('a tree as plain data: defaults as in a topology, groups, pools, settings t
 
 test('a thread has a limit outside its heap unless the system says otherwise', () => {
   expect(specOf({ children: [] })).toMatchObject({ offHeapMb: 1024 });
+  expect(specOf({ children: [], offHeapMb: undefined as never }).offHeapMb).toBe(1024);
   expect(specOf({ children: [], offHeapMb: 64, spares: 1 })).toMatchObject({
     offHeapMb: 64,
     spares: 1,

@@ -132,6 +132,12 @@ test('whoever watches a child before it has begun does not hear of the end of it
   await counted(system, 'other', 'over_shutdown', 1);
 });
 
+test('a child whose option `actor` is undefined is the actor of the address', async () => {
+  await start('unset', { actor: undefined });
+  expect(await who(system, 'unset')).toBe('unset');
+  await system.stop(to('unset'));
+});
+
 test('the facts of a child end with it', async () => {
   await start('teller');
   await run(system, 'teller', ({ fx }) => fx.signal({ kind: 'fact', name: 'mood', value: 'good' }));
