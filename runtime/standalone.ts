@@ -78,8 +78,11 @@ const checkLimits = ({ offHeapMb, flightMessages }: SystemOptions): void => {
     const remedy = 'Infinity sets no limit';
     throw new TypeError(`offHeapMb: expected a number above 0, not ${offHeapMb}; ${remedy}`);
   }
-  if (flightMessages === Number.POSITIVE_INFINITY) {
-    throw new TypeError('flightMessages: expected the number of messages to keep, not Infinity');
+  // The flight recorder rounds up to a power of two, which is no whole number up to 0.5.
+  const isFraction = flightMessages !== undefined && flightMessages > 0 && flightMessages <= 0.5;
+  if (flightMessages === Number.POSITIVE_INFINITY || isFraction) {
+    const expected = 'expected the number of messages to keep';
+    throw new TypeError(`flightMessages: ${expected}, not ${flightMessages}`);
   }
 };
 

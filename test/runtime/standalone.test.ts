@@ -54,6 +54,7 @@ test.each([
   [{ children: [], offHeapMb: 0 }, /^offHeapMb: .*not 0/],
   [{ children: [], offHeapMb: null as never }, /^offHeapMb: .*not null/],
   [{ children: [], flightMessages: Number.POSITIVE_INFINITY }, /^flightMessages: .*not Infinity/],
+  [{ children: [], flightMessages: 0.5 }, /^flightMessages: .*not 0\.5/],
   [{ children: [], memoryMb: 0 }, /^memoryMb: .*at least 8.*leave it out/],
   [
     { children: [{ name: 'a', module: '', phase: 'upload' }] },
