@@ -111,7 +111,13 @@ const logTo = (post: (event: ThreadEvent) => void): Host['log'] => {
     ...{ debug: everySecond(), info: everySecond() },
     ...{ warn: everySecond(), error: everySecond() },
   };
-  return ({ path, metrics }, level, text, fields) => {
+  const log: Host['log'] = (actor, level, text, fields) => {
+    // Plain JavaScript can pass any level, often in a rare branch that reports another problem.
+    if (!Object.hasOwn(lines, level)) {
+      const fault = `the log level ${thrownText(level)} is none of ${Object.keys(lines).join(', ')}`;
+      return log(actor, 'warn', `${thrownText(text)} (${fault})`, fields);
+    }
+    const { path, metrics } = actor;
     const atMs = unixMs();
     const count = lines[level](atMs);
     const line = { kind: 'log', path, level, atMs } as const;
@@ -123,6 +129,7 @@ const logTo = (post: (event: ThreadEvent) => void): Host['log'] => {
     const notice = `more than ${LINES_A_SECOND} lines in a second: the rest is left out`;
     post({ ...line, text: notice, fields: {} });
   };
+  return log;
 };
 
 /** Programs in plain JavaScript signal numbers and objects and read them back, so a value becomes text only if it has to. */

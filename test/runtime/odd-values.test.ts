@@ -63,6 +63,16 @@ test('a log line may have any text, and anything in the place of its fields', as
   ]);
 });
 
+test('a log line of an unknown level is a warning that names the level', async () => {
+  await run('levels', `fx.log('warning', 'disk'); fx.log('constructor', 'odd');`);
+  const hasCrashed = () => seen.some((e) => e.kind === 'crash' && e.crash.path === 'levels');
+  await until(() => linesOf('levels').length === 2 || hasCrashed());
+  expect(linesOf('levels').map(({ level, text }) => [level, text])).toEqual([
+    ['warn', 'disk (the log level warning is none of debug, info, warn, error)'],
+    ['warn', 'odd (the log level constructor is none of debug, info, warn, error)'],
+  ]);
+});
+
 test('log fields that cannot be cloned keep their content and hide their secrets', async () => {
   await run(
     'secrets',
