@@ -1,4 +1,5 @@
 /** Many actors that stop at the same time. */
+import { Worker } from 'node:worker_threads';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type System, startSystem } from '#runtime/library.ts';
 import { Links } from '#runtime/system/links.ts';
@@ -37,4 +38,13 @@ test('children that are stopped together share the calls to every thread', async
   expect(announce.mock.calls.length).toBeLessThan(NAMES.length / 2);
   // The lanes are dropped before and after each call of `part`.
   expect(drop.mock.calls.length).toBe(2 * announce.mock.calls.length);
+});
+
+test('a shutdown terminates a thread once, however many of its actors have drained', async () => {
+  await startAll({ module: fixture('scripted-drain') });
+  // Each call adds a listener, and Node warns of a leak at the eleventh.
+  const terminate = vi.spyOn(Worker.prototype, 'terminate');
+  onTestFinished(() => terminate.mockRestore());
+  await system.stop();
+  expect(terminate).toHaveBeenCalledTimes(1);
 });
