@@ -4,9 +4,30 @@
  */
 import { monotonicMs } from '#native/clock.ts';
 import { comesBackAlone, forgetsAtMs } from '#supervisors/grant.ts';
+import type { Leaf, Supervisor } from '#supervisors/tree.ts';
 import type { Judgement } from './judgement.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
+
+type Candidates = Map<string, { readonly group: Supervisor; readonly leaf: Leaf }>;
+
+/**
+ * Collects the actors that could be restarted alone, by path. Where siblings restart together, an actor cannot be if another one runs
+ * after it. `away` holds the paths of those that have ended.
+ */
+const candidatesIn = (
+  group: Supervisor,
+  away: ReadonlySet<string>,
+  found: Candidates = new Map(),
+): Candidates => {
+  const runs = ({ kind, path }: Supervisor | Leaf): boolean => kind === 'actor' && !away.has(path);
+  const first = group.strategy === 'one_for_one' ? 0 : group.children.findLastIndex(runs);
+  for (const [k, child] of group.children.entries()) {
+    if (child.kind === 'supervisor') candidatesIn(child, away, found);
+    else if (k >= first) found.set(child.path, { group, leaf: child });
+  }
+  return found;
+};
 
 export class Grants {
   private readonly population: Population;
@@ -40,14 +61,22 @@ export class Grants {
   }
 
   renew(): void {
+    if (this.unsure?.size === 0) return;
     const { tree, history } = this.judgement;
     const nowMs = monotonicMs();
     const settings = { seed: this.seed };
     const isForAll = this.unsure === undefined;
+    const candidates = candidatesIn(tree, new Set([...history.gone, ...history.ended]));
+    const isAlone = (path: string): boolean => {
+      const candidate = candidates.get(path);
+      if (candidate === undefined) return false;
+      const { group, leaf } = candidate;
+      // A decision takes time for every actor in its tree, so it gets only the part that can matter.
+      const part = group.strategy === 'one_for_one' ? { ...group, children: [leaf] } : group;
+      return comesBackAlone(part, history, path, nowMs, settings);
+    };
     for (const m of this.unsure ?? this.population.members) {
-      const { path } = m.place;
-      const may = m.state === 'running' && comesBackAlone(tree, history, path, nowMs, settings);
-      this.grant(m, may);
+      this.grant(m, m.state === 'running' && isAlone(m.place.path));
     }
     this.unsure = new Set();
     if (!isForAll) return;
