@@ -99,11 +99,12 @@ test('validators whose commits are read late do not make a forgotten block wait 
 test('a detection ends about as cheaply beyond the bound as below it', () => {
   const ledger = newLedger();
   const costOf = (round: number): number => {
-    const before = process.cpuUsage();
+    const before = process.threadCpuUsage();
     for (let k = 0; k < FINISHED_MAX; k += 1) finish(ledger, `${round} ${k}`, 'COMMITTED');
-    const { user, system } = process.cpuUsage(before);
+    const { user, system } = process.threadCpuUsage(before);
     return user + system;
   };
-  const below = costOf(0);
+  // The kernel may count in ticks, so a short run can seem to take no time.
+  const below = Math.max(10_000, costOf(0));
   expect(costOf(1)).toBeLessThan(10 * below);
 });
