@@ -145,9 +145,7 @@ export const config = z.strictObject({
     .min(16)
     .max(1_048_576)
     .default(4_096)
-    .describe(
-      'Incidents to remember; ended ones are evicted first, then those that were sighted least',
-    ),
+    .describe('Incidents to remember; beyond that, some are evicted and reported anew'),
   deadlineMs: z
     .int()
     .min(10)

@@ -1,6 +1,7 @@
 /** One attack is one incident: all sightings of the same source, target and threat within the cool-down. */
+
+import { admit, type CrowdedLru, newCrowdedLru } from '#proto/crowded-lru.ts';
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
-import { makeRoom } from '#proto/make-room.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
 import type { EnsembleConfig } from './config.ts';
@@ -17,7 +18,7 @@ type Newest = {
 };
 
 export type Incidents = {
-  readonly open: Lru<string, Incident>;
+  readonly open: CrowdedLru<Incident>;
   /** When an address was last part of an incident with a specific threat, in ms of capture time. */
   readonly named: Lru<string, number>;
   /** By target, the key of the newest single-source flood. */
@@ -32,11 +33,11 @@ export type Incidents = {
   readonly newest: Newest;
 };
 export const newIncidents = (): Incidents => ({
-  open: newLru(),
+  open: newCrowdedLru(),
   named: newLru(),
   lone: newLru(),
   further: newLru(),
-  limits: newLru(),
+  limits: newCrowdedLru(),
   begun: 0,
   displaced: 0,
   newest: { about: undefined, threat: undefined, keys: undefined },
@@ -241,13 +242,6 @@ const name = (config: EnsembleConfig, incidents: Incidents, subject: Subject): v
   if (target !== '') touch(incidents.named, target, lastMs, config.incidentsMax);
 };
 
-/** An evicted incident is reported anew when it is next sighted, so the ones that are sighted most often stay. */
-const worthOf = (config: EnsembleConfig, incident: Incident, { lastMs }: Subject): number => {
-  const quietMs = Math.abs(lastMs - incident.lastMs);
-  if (quietMs > config.coolDownS * 1000) return -quietMs;
-  return incident.flowSightings + incident.windowSightings;
-};
-
 /** Adds a sighting, and returns the incident if a report is due. */
 export const sight = (
   config: EnsembleConfig,
@@ -266,13 +260,11 @@ export const sight = (
   const found = find(config, incidents, keys, sighting);
   const key = found ?? keys.own;
   const known = found === undefined ? undefined : peek(incidents.open, found);
-  if (known === undefined) {
-    incidents.begun += 1;
-    const worth = (one: Incident): number => worthOf(config, one, subject);
-    if (makeRoom(incidents.open, key, config.incidentsMax, worth)) incidents.displaced += 1;
-  }
+  if (known === undefined) incidents.begun += 1;
   const incident = known ?? newIncident(incidents.begun, sighting);
-  touch(incidents.open, key, incident, config.incidentsMax);
+  const goesOn = (one: Incident): boolean => gapMs(one, subject) <= config.coolDownS * 1000;
+  const gone = admit(incidents.open, key, incident, config.incidentsMax, goesOn);
+  if (gone?.wasInUse === true) incidents.displaced += 1;
   add(incident, sighting);
   noteTarget(config, incidents, incident, subject);
   return reports(config, incidents.limits, incident, sighting) ? incident : undefined;

@@ -3,8 +3,8 @@
  * them applies to, and at a steady pace so that an expired one is replaced. All incidents of a target share them: a thousand bots
  * need one limit.
  */
-import { type Lru, peek, touch } from '#proto/lru.ts';
-import { makeRoom } from '#proto/make-room.ts';
+import { admit, type CrowdedLru } from '#proto/crowded-lru.ts';
+import { peek } from '#proto/lru.ts';
 import { ALL_PORTS, type AttackVector, plainVector } from './attack-vectors.ts';
 import type { EnsembleConfig } from './config.ts';
 import type { Subject } from './subjects.ts';
@@ -21,7 +21,7 @@ export type RateLimit = {
 };
 
 /** The newest limit of a target comes first. */
-export type RateLimits = Lru<string, RateLimit[]>;
+export type RateLimits = CrowdedLru<RateLimit[]>;
 
 /** A flood that moves on to yet another port gets a limit on all of them. */
 const PORTS_MAX = 4;
@@ -58,14 +58,6 @@ const newLimit = (
   };
 };
 
-/** An evicted limit is asked for again at once, so those of the longest floods stay. */
-const worthOf = (config: EnsembleConfig, known: readonly RateLimit[], nowMs: number): number => {
-  const quietMs = Math.min(...known.map(({ seenMs }) => Math.abs(nowMs - seenMs)));
-  if (quietMs > config.coolDownS * 1000) return -quietMs;
-  const { firstMs, seenMs } = known.at(-1)!;
-  return seenMs - firstMs;
-};
-
 /** If `isDue`, the caller must request the limit in a report now, because its next due time has already been set. */
 export type Wanted = { readonly limit: RateLimit; readonly isDue: boolean };
 
@@ -80,9 +72,9 @@ export const limitFor = (
   vectors: readonly AttackVector[],
 ): Wanted => {
   const { target, lastMs } = subject;
-  const known = (peek(limits, target) ?? []).filter(
-    ({ seenMs }) => Math.abs(lastMs - seenMs) <= config.coolDownS * 1000,
-  );
+  const isCurrent = ({ seenMs }: RateLimit): boolean =>
+    Math.abs(lastMs - seenMs) <= config.coolDownS * 1000;
+  const known = (peek(limits, target) ?? []).filter(isCurrent);
   const wanted = vectors.length > 0 ? vectors : [known[0] ?? plainVector(subject)];
   let first: RateLimit | undefined;
   for (const vector of wanted) {
@@ -93,8 +85,8 @@ export const limitFor = (
     first ??= limit;
     if (lastMs < limit.dueMs) continue;
     putOff(config, limit, lastMs);
-    makeRoom(limits, target, config.incidentsMax, (other) => worthOf(config, other, lastMs));
-    touch(limits, target, standing === undefined ? [limit, ...known] : known, config.incidentsMax);
+    const all = standing === undefined ? [limit, ...known] : known;
+    admit(limits, target, all, config.incidentsMax, (others) => others.some(isCurrent));
     return { limit, isDue: true };
   }
   return { limit: first!, isDue: false };

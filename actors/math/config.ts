@@ -7,7 +7,7 @@ export const config = z.strictObject({
     .max(1_048_576)
     .default(4_096)
     .describe(
-      'Baselines to keep, one for each address, direction and window length; those of silent hosts are evicted first, then those that have learned least',
+      'Baselines to keep, one for each address, direction and window length; beyond that, some are evicted and learned anew',
     ),
   warmUpSamples: z
     .int()

@@ -3,11 +3,18 @@
  * separately. All of it is bounded.
  */
 import { renew } from '#proto/bounded-map.ts';
-import { newLru } from '#proto/lru.ts';
+import {
+  admit,
+  type CrowdedLru,
+  dismiss,
+  type Eviction,
+  newCrowdedLru,
+} from '#proto/crowded-lru.ts';
+import { entriesOf, peek, sizeOf } from '#proto/lru.ts';
 import { newScale, type Scale } from './scaled-counts.ts';
 import { newSequence, type Sequence } from './sequence.ts';
 import { newTemplates, type Template, type Templates } from './templates.ts';
-import type { Totals } from './total-counts.ts';
+import { newTotals, type Totals } from './total-counts.ts';
 
 /** Counts how many answered connections an exporter reported in both directions, and how many in only one. */
 export type Sight = {
@@ -24,7 +31,7 @@ export type Exporter = { readonly name: string; readonly sight: Sight };
 type Device = Exporter & {
   /** Sampling rates by sampler id. Line cards refer to samplers that the route processor announces in its own domain. */
   readonly samplings: Map<number, number>;
-  readonly domains: Map<string, Domain>;
+  readonly domains: CrowdedLru<Domain>;
 };
 
 /** Records that came before their template, as they were in their packet. */
@@ -66,8 +73,7 @@ export type Domain = {
   empty: number | undefined;
   /** Its records have shown that ulogd sends them. */
   isOfUlogd: boolean;
-  /** How many packets it has sent, and when the last one arrived. */
-  packets: number;
+  /** When its last packet arrived. */
   heardUs: number;
 };
 
@@ -80,24 +86,24 @@ const UNREAD_BYTES_MAX = 4 << 20;
 
 export type Domains = {
   readonly exporters: Map<string, Device>;
-  readonly byName: Map<string, Domain>;
+  readonly byName: CrowdedLru<Domain>;
   /** The domain of the previous packet, cached because the next packet usually has the same one. */
   newest: Domain | undefined;
   unreadBytes: number;
   readonly totals: Totals;
   /** Called with the number of sets that are discarded because their template has not arrived. */
   readonly giveUp: (sets: number, domain: Domain) => void;
-  /** Called with a domain that is evicted although it still sends. */
+  /** Called with a domain that loses its templates although it still sends. */
   readonly displace: (domain: Domain) => void;
 };
 export const newDomains = (giveUp: Domains['giveUp'], displace: Domains['displace']): Domains => ({
   giveUp,
   displace,
   exporters: new Map(),
-  byName: new Map(),
+  byName: newCrowdedLru(),
   newest: undefined,
   unreadBytes: 0,
-  totals: newLru(),
+  totals: newTotals(),
 });
 
 export const forgetUnread = (domains: Domains, domain: Domain): void => {
@@ -109,27 +115,14 @@ export const forgetUnread = (domains: Domains, domain: Domain): void => {
 /** A domain that has been silent for this long no longer counts as sending. */
 const SILENT_US = 120e6;
 
-/**
- * The domain that was silent longest, or if all still send, the newest of those with the fewest packets. Exporters send in turn, so
- * the least recent one is the next, and with one too many none would keep its templates.
- */
-const leastNeeded = (among: ReadonlyMap<string, Domain>, nowUs: number): Domain => {
-  let least: Domain | undefined;
-  for (const one of among.values()) {
-    if (Math.abs(nowUs - one.heardUs) > SILENT_US) return one;
-    if (least === undefined || one.packets <= least.packets) least = one;
-  }
-  return least!;
-};
-
-const evictOne = (domains: Domains, among: ReadonlyMap<string, Domain>, nowUs: number): void => {
-  const domain = leastNeeded(among, nowUs);
-  const { name, exporter, heardUs } = domain;
-  domains.byName.delete(name);
-  exporter.domains.delete(name);
-  if (exporter.domains.size === 0) domains.exporters.delete(exporter.name);
-  forgetUnread(domains, domain);
-  if (Math.abs(nowUs - heardUs) <= SILENT_US) domains.displace(domain);
+const forget = (domains: Domains, gone: Eviction<Domain> | undefined): void => {
+  if (gone === undefined) return;
+  const { name, exporter, templates } = gone.value;
+  dismiss(domains.byName, name);
+  dismiss(exporter.domains, name);
+  if (sizeOf(exporter.domains) === 0) domains.exporters.delete(exporter.name);
+  forgetUnread(domains, gone.value);
+  if (gone.wasInUse && templates.byId.size > 0) domains.displace(gone.value);
 };
 
 export type Sender = { readonly address: string; readonly port: number };
@@ -148,22 +141,19 @@ const renewed = (
     name: address,
     sight: { both: 0, one: 0 },
     samplings: new Map<number, number>(),
-    domains: new Map<string, Domain>(),
+    domains: newCrowdedLru<Domain>(),
   };
   const name = `${address} port ${port} ${protocol} domain ${id}`;
-  const domain = byName.get(name) ?? {
+  const domain = peek(byName, name) ?? {
     ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
     ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], clock: undefined },
     ...{ bootUs: undefined, ratesSeen: new Map<number, number>(), flagless: 0 },
-    ...{ empty: 0, isOfUlogd: false, announced: undefined, packets: 0, heardUs: nowUs },
+    ...{ empty: 0, isOfUlogd: false, announced: undefined, heardUs: nowUs },
   };
-  exporter.domains.delete(name);
-  byName.delete(name);
-  if (exporter.domains.size >= OWN_DOMAINS_MAX) evictOne(domains, exporter.domains, nowUs);
-  if (byName.size >= DOMAINS_MAX) evictOne(domains, byName, nowUs);
+  const isSending = ({ heardUs }: Domain): boolean => Math.abs(nowUs - heardUs) <= SILENT_US;
   exporters.set(address, exporter);
-  exporter.domains.set(name, domain);
-  byName.set(name, domain);
+  forget(domains, admit(exporter.domains, name, domain, OWN_DOMAINS_MAX, isSending));
+  forget(domains, admit(byName, name, domain, DOMAINS_MAX, isSending));
   return domain;
 };
 
@@ -182,7 +172,6 @@ export const domainOf = (
     newest.sender.port === sender.port &&
     newest.sender.address === sender.address;
   const domain = isSame ? newest : renewed(domains, sender, protocol, id, nowUs);
-  domain.packets += 1;
   domain.heardUs = nowUs;
   domains.newest = domain;
   return domain;
@@ -198,8 +187,8 @@ export const keepUnread = (domains: Domains, domain: Domain, set: Unread): void 
   domain.unread.push(set);
   domains.unreadBytes += set.bytes.length;
   if (domain.unread.length > UNREAD_MAX) giveUpOldest(domains, domain);
-  for (const one of domains.byName.values()) {
-    if (domains.unreadBytes <= UNREAD_BYTES_MAX) return;
+  if (domains.unreadBytes <= UNREAD_BYTES_MAX) return;
+  for (const [, one] of entriesOf(domains.byName)) {
     while (one.unread.length > 0 && domains.unreadBytes > UNREAD_BYTES_MAX) {
       giveUpOldest(domains, one);
     }

@@ -21,7 +21,7 @@ export const CUT_OFF =
 export const NO_TEMPLATE =
   'records whose template has not arrived are skipped: configure the exporter to send its templates every minute';
 export const NO_ROOM =
-  'too many exporters send at once, so the templates of some are forgotten: spread them over several sensors';
+  'too many exporters send at once, or one keeps changing its port, so templates are forgotten: use more sensors, or fix the source port';
 
 /** Explains why `recordOf` rejected a record. */
 export const whyRefused = ({ firstUs, lastUs, protocol }: Said, untilUs: number): string => {

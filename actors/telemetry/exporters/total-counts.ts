@@ -4,30 +4,28 @@
  */
 
 import { hex } from '#proto/bytes.ts';
+import { admit, type CrowdedLru, newCrowdedLru } from '#proto/crowded-lru.ts';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { type Lru, peek, touch } from '#proto/lru.ts';
-import { makeRoom } from '#proto/make-room.ts';
+import { peek } from '#proto/lru.ts';
 import type { FlowRecord, Way } from './record.ts';
 
-type Total = Pick<FlowRecord, 'lastUs' | 'forward' | 'backward'> & {
-  /** The time that the record added to its flow. If the flow goes on, its next record follows after about as long. */
-  readonly spanUs: number;
-  /** How many earlier records of the flow are known. */
-  readonly repeats: number;
+export type Totals = {
+  /** The newest record of each long flow. */
+  readonly flows: CrowdedLru<Pick<FlowRecord, 'lastUs' | 'forward' | 'backward'>>;
+  readonly flowsMax: number;
 };
-
-/** The newest record of each long flow. */
-export type Totals = Lru<string, Total>;
 
 const FLOWS_MAX = 65_536;
+export const newTotals = (flowsMax: number = FLOWS_MAX): Totals => ({
+  flows: newCrowdedLru(),
+  flowsMax,
+});
+
+/** A record does not say whether another will follow. */
+const mayGoOn = (): boolean => true;
+
 /** No exporter reports an active flow this early, so shorter flows, such as those of a flood, need not be stored. */
 const LONG_US = 1e6;
-
-/** A flow whose next record is overdue has ended. Of the others, those with few and short records are least likely to go on. */
-const worthOf = ({ lastUs, spanUs, repeats }: Total, nowUs: number): number => {
-  const quietUs = Math.abs(nowUs - lastUs);
-  return quietUs > 1.5 * spanUs ? -quietUs : repeats + spanUs / (spanUs + LONG_US);
-};
 
 const added = (now: Way, before: Way): Way => ({
   packets: now.packets - before.packets,
@@ -49,19 +47,16 @@ const turned = (record: FlowRecord, forward: Way, backward: Way): FlowRecord => 
  * the exporter's own time, which clock corrections do not change. Counts that have decreased belong to a new flow.
  */
 export const sinceLast = (
-  totals: Totals,
+  { flows, flowsMax }: Totals,
   origin: string,
   record: FlowRecord,
 ): FlowRecord | undefined => {
   const { firstUs, lastUs, protocol, sourcePort, destinationPort } = record;
   if (lastUs - firstUs < LONG_US) return record;
   const key = `${origin} ${hex(record.addresses)} ${protocol} ${sourcePort} ${destinationPort}`;
-  const before = peek(totals, key);
-  makeRoom(totals, key, FLOWS_MAX, (other) => worthOf(other, lastUs));
-  const spanUs = Math.abs(lastUs - (before?.lastUs ?? firstUs));
-  const repeats = before === undefined ? 0 : before.repeats + 1;
-  const total = { lastUs, spanUs, repeats, forward: record.forward, backward: record.backward };
-  touch(totals, key, total, FLOWS_MAX);
+  const before = peek(flows, key);
+  const total = { lastUs, forward: record.forward, backward: record.backward };
+  admit(flows, key, total, flowsMax, mayGoOn);
   if (before === undefined) return record;
   const forward = added(record.forward, before.forward);
   const backward = record.backward && before.backward && added(record.backward, before.backward);

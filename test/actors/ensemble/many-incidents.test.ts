@@ -49,3 +49,18 @@ test.each([1.1, 3])('scans that need several flows are reported at %d times the 
   const reports = reported(newIncidents(), attacks, 0, 30);
   expect(reports.reduce((sum, one) => sum + one)).toBeGreaterThan(times < 2 ? 150 : 25);
 });
+
+test.each([
+  ['forged sources', (second: number) => `forged ${second}`],
+  ['too many attacks', () => 'host'],
+])('a scanner that begins among %s is reported at its fifth flow', (_, nameAt) => {
+  const incidents = newIncidents();
+  const scans = { threat: 'port_scan', kind: 'flow' } as const;
+  const reports = Array.from({ length: 15 }, (_, second) => {
+    const others = { ...scans, count: 0.4 * MAX, name: `${nameAt(second)} ${second % 3}` };
+    reported(incidents, others, second, 1);
+    const count = second < 10 ? 0 : 20;
+    return reported(incidents, { ...scans, count, name: 'scanner' }, second, 1)[0];
+  });
+  expect(reports.slice(10)).toEqual([0, 0, 0, 0, 20]);
+});

@@ -5,8 +5,9 @@ import type { AttackVector } from '#actors/ensemble/attack-vectors.ts';
 import { config } from '#actors/ensemble/config.ts';
 import { limitFor, type RateLimits } from '#actors/ensemble/rate-limits.ts';
 import type { Subject } from '#actors/ensemble/subjects.ts';
+import { newCrowdedLru } from '#proto/crowded-lru.ts';
 import { defaultParameters } from '#proto/genesis.ts';
-import { newLru, sizeOf } from '#proto/lru.ts';
+import { sizeOf } from '#proto/lru.ts';
 import { visitors } from '#test/lab/busy-server.ts';
 import { sendWave, type Wave } from '#test/lab/campaigns.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
@@ -91,7 +92,7 @@ describe('the reports that ask for a limit', () => {
   const WEB = { protocol: 'tcp', port: 80 };
 
   test('come soon after the end of the first two policies, and seldom in the rest of a day', () => {
-    const limits: RateLimits = newLru();
+    const limits: RateLimits = newCrowdedLru();
     const seconds = Array.from({ length: 86_400 }, (_, atS) => atS);
     const asked = seconds.filter((atS) => ask(limits, atS, WEB).isDue);
     const [firstS, secondS] = defaultParameters.ttlLadderS as [number, number];
@@ -101,13 +102,13 @@ describe('the reports that ask for a limit', () => {
   });
 
   test('name four ports at most, and then all', () => {
-    const limits: RateLimits = newLru();
+    const limits: RateLimits = newCrowdedLru();
     const wanted = [1, 2, 3, 4, 5, 6, 1].map((port) => ask(limits, 0, { ...WEB, port }));
     expect(wanted.filter((one) => one.isDue).map((one) => one.limit.port)).toEqual([1, 2, 3, 4, 0]);
   });
 
   test('begin anew after the clock was set back', () => {
-    const limits: RateLimits = newLru();
+    const limits: RateLimits = newCrowdedLru();
     expect([3_600, 3_601, 2, 3].map((atS) => ask(limits, atS, WEB).isDue)).toEqual([
       true,
       false,
@@ -117,7 +118,7 @@ describe('the reports that ask for a limit', () => {
   });
 
   test('are remembered for a bounded number of targets', () => {
-    const limits: RateLimits = newLru();
+    const limits: RateLimits = newCrowdedLru();
     for (let k = 0; k <= settings.incidentsMax; k += 1) ask(limits, 0, WEB, `host ${k}`);
     expect(sizeOf(limits)).toBe(settings.incidentsMax);
   });

@@ -181,7 +181,7 @@ test('a quiet host does not learn a flood sooner because it had one the day befo
 });
 
 test.each([1.1, 3])('at %d times the bound, most baselines that fit still warm up', (times) => {
-  const few = { ...settings, hostsMax: 100, warmUpSamples: 10 };
+  const few = { ...settings, hostsMax: 40, warmUpSamples: 10 };
   const memory = newMemory();
   // Each of these clients has two baselines.
   const traffic = (network: number, hosts: number, fromS: number): void => {
@@ -196,9 +196,9 @@ test.each([1.1, 3])('at %d times the bound, most baselines that fit still warm u
       ({ samples, lastMs }) => samples >= few.warmUpSamples && lastMs >= newestMs() - sinceS * 1000,
     ).length;
   const newestMs = (): number => Math.max(...memory.hosts.values.map(({ lastMs }) => lastMs));
-  traffic(0, Math.round(50 * times), 0);
-  expect(warm(30)).toBeGreaterThan(50);
+  traffic(0, Math.round(20 * times), 0);
+  expect(warm(30)).toBeGreaterThan(30);
   expect(memory.displaced).toBeGreaterThan(0);
-  traffic(1, 48, 200);
-  expect(warm(30)).toBeGreaterThan(70);
+  traffic(1, 18, 200);
+  expect(warm(30)).toBeGreaterThan(30);
 });

@@ -272,7 +272,7 @@ test('a tally counts within its window and remembers no more keys than it may', 
   expect(tally(counts, 'a', 1_800)).toBe(2);
   tally(counts, 'b', 1_800);
   tally(counts, 'c', 1_800);
-  expect(entriesOf(counts.events).map(([key]) => key)).toEqual(['a', 'c']);
+  expect(entriesOf(counts.events).map(([key]) => key)).toEqual(['b', 'c']);
 });
 
 const batch = (aggregates: Uint8Array, epoch = 1, seq = 1): Self => ({

@@ -15,3 +15,13 @@ test.each([1.1, 3])('clients that take turns are still counted at %d times the b
   expect(reaching('bot', 200 * times, 0)).toBeGreaterThan(times < 2 ? 150 : 25);
   expect(reaching('later', 200, 100)).toBe(200);
 });
+
+test('long flows, which count at their start, add up among clients that come once', () => {
+  const counts = newTally(60_000, 200);
+  const ofBot = Array.from({ length: 10 }, (_, turn) => {
+    const nowMs = 200_000 + 1000 * turn;
+    for (let k = 0; k < 150; k += 1) tally(counts, `visitor ${turn} ${k}`, nowMs);
+    return tally(counts, 'bot', nowMs - 120_000);
+  });
+  expect(ofBot.at(-1)).toBe(10);
+});

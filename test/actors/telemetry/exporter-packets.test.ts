@@ -140,9 +140,9 @@ test('who announces templates and domains without end is remembered in bounds', 
   };
   for (let id = 256; id < 856; id++) announce(1, id);
   expect([256, 500, 855].map((id) => isKnown(1, id))).toEqual([false, false, true]);
-  // Who has sent most stays, and so does who was heard last.
+  // Who was heard last stays.
   for (let domain = 2; domain < 600; domain++) announce(domain, 256);
-  expect([isKnown(599, 256), isKnown(1, 855), isKnown(500, 256)]).toEqual([true, true, false]);
+  expect([1, 2, 599].map((domain) => isKnown(domain, 256))).toEqual([false, false, true]);
 });
 
 test('each exporter and each of its domains has templates of its own', () => {

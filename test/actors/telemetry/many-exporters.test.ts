@@ -37,3 +37,15 @@ test.each([
   expect(round(routers, max, 600)).toBe(max);
   expect(said).not.toContainEqual(expect.stringContaining('too many exporters'));
 });
+
+test.each([
+  { among: 'addresses', place: ownAddress },
+  { among: 'ports of its relay', place: relayed },
+])('a new router keeps its templates among $among that send one packet each', ({ place }) => {
+  const { read, flows } = reader();
+  const head = { seconds: SECONDS, uptimeMs: 100_000 };
+  const announcement = packet9(head, set(0, template(256, FIELDS)));
+  for (let k = 1; k < 1_200; k += 1) read(announcement, place(k === 1_100 ? 0 : k));
+  read(packet9(head, data(256, FIELDS, FLOW)), place(0));
+  expect(flows).toHaveLength(1);
+});

@@ -1,8 +1,7 @@
 /** Exporters that count from the beginning of a flow (octetTotalCount, packetTotalCount), and not from its last record. */
 import { expect, test } from 'vitest';
 import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
-import { sinceLast, type Totals } from '#actors/telemetry/exporters/total-counts.ts';
-import { newLru } from '#proto/lru.ts';
+import { newTotals, sinceLast } from '#actors/telemetry/exporters/total-counts.ts';
 import {
   data,
   type Field,
@@ -91,8 +90,8 @@ test('what only the other end has added is a flow of that end', () => {
 });
 
 test('with a tenth more long flows than are remembered, few count in full again', () => {
-  const totals: Totals = newLru();
-  const [flows, addresses] = [72_000, new Uint8Array(0)];
+  const totals = newTotals(1_000);
+  const [flows, addresses] = [1_100, new Uint8Array(0)];
   const inFull = (minute: number): number => {
     const forward = { packets: 10 * minute, bytes: 1_000 * minute, flags: undefined };
     const record = { addresses, firstUs: 0, lastUs: minute * 60e6, forward } as FlowRecord;
@@ -102,4 +101,20 @@ test('with a tenth more long flows than are remembered, few count in full again'
   };
   expect(inFull(1)).toBe(flows);
   expect(inFull(2)).toBeLessThan(flows / 3);
+});
+
+test('a flow whose first record is short is remembered among longer flows that end', () => {
+  const totals = newTotals(100);
+  const recordOf = (firstS: number, lastS: number): FlowRecord => {
+    const forward = { packets: lastS - firstS, bytes: 100 * (lastS - firstS), flags: undefined };
+    const times = { firstUs: firstS * 1e6, lastUs: lastS * 1e6 };
+    return { addresses: new Uint8Array(0), ...times, forward } as FlowRecord;
+  };
+  const others = (fromS: number, toS: number): void => {
+    for (let s = fromS; s < toS; s += 1) sinceLast(totals, `${s}`, recordOf(s - 90, s));
+  };
+  others(100, 200);
+  sinceLast(totals, 'download', recordOf(170, 200));
+  others(200, 290);
+  expect(sinceLast(totals, 'download', recordOf(170, 290))?.forward.packets).toBe(90);
 });
