@@ -50,7 +50,6 @@ const SIZES = {
   phase: 1,
   protocol: 1,
   ack: 1,
-  psh: 1,
   marks: 1,
   ipBytes: 1,
   payloadBytes: 1,
@@ -58,6 +57,8 @@ const SIZES = {
   handshake: 1,
   /** The sequence number that acknowledges all that the responder has sent; -1 = nothing to acknowledge. */
   bwdNextSequence: 1,
+  /** The initiator's newest acknowledgement number while the handshake is unproven; -1 = none. */
+  fwdAcknowledged: 1,
   length: STATISTIC,
   interval: STATISTIC,
   subflows: 1,

@@ -30,10 +30,7 @@ const flags = (slab: Float64Array, base: number, bits: number, forward: boolean)
   }
   if (bits & TCP_FLAG.syn) add(slab, base + S.syn, 1);
   if (bits & TCP_FLAG.rst) add(slab, base + S.rst, 1);
-  if (bits & TCP_FLAG.psh) {
-    add(slab, base + S.psh, 1);
-    add(slab, base + (forward ? S.fwdPsh : S.bwdPsh), 1);
-  }
+  if (bits & TCP_FLAG.psh) add(slab, base + (forward ? S.fwdPsh : S.bwdPsh), 1);
   if (bits & TCP_FLAG.ack) add(slab, base + S.ack, 1);
   if (bits & TCP_FLAG.urg) {
     add(slab, base + S.urg, 1);
@@ -77,7 +74,7 @@ const bulk = (
 
 /**
  * Tracks the handshake (HANDSHAKES). The initiator proves that it receives the responder's packets by acknowledging exactly what the
- * responder has sent.
+ * responder has sent. If the two directions take different ways to the sensor, the acknowledgement may be seen first.
  */
 const followHandshake = (
   slab: Float64Array,
@@ -93,13 +90,15 @@ const followHandshake = (
     if (bits & TCP_FLAG.rst || payloadBytes + control === 0) return;
     const next = view.getUint32(at + P.tcpSequence, true) + payloadBytes + control;
     slab[base + S.bwdNextSequence] = next >>> 0;
+    if (next >>> 0 === slab[base + S.fwdAcknowledged]) slab[base + S.handshake] = COMPLETE;
     return;
   }
   if (bits & TCP_FLAG.syn && slab[base + S.handshake] === 0) slab[base + S.handshake] = SYN_SEEN;
-  if (slab[base + S.handshake] === COMPLETE || !(bits & TCP_FLAG.ack)) return;
+  if (slab[base + S.handshake] === COMPLETE || !(bits & TCP_FLAG.ack) || bits & TCP_FLAG.rst)
+    return;
   const acknowledged = view.getUint32(at + P.tcpAcknowledgement, true);
-  if (bits & TCP_FLAG.rst || acknowledged !== slab[base + S.bwdNextSequence]) return;
-  slab[base + S.handshake] = COMPLETE;
+  slab[base + S.fwdAcknowledged] = acknowledged;
+  if (acknowledged === slab[base + S.bwdNextSequence]) slab[base + S.handshake] = COMPLETE;
 };
 
 const intervals = (
@@ -137,6 +136,7 @@ const begin = (slab: Float64Array, base: number, view: DataView, at: number, tim
   slab[base + S.activeStartUs] = timeUs;
   slab[base + S.subflows] = 1;
   slab[base + S.bwdNextSequence] = -1;
+  slab[base + S.fwdAcknowledged] = -1;
   slab[base + S.firstSequence] = view.getUint32(at + P.tcpSequence, true);
   slab[base + S.requestEnd] = slab[base + S.firstSequence]! + 1;
   slab[base + S.originNumber] = view.getFloat64(at + P.number, true);

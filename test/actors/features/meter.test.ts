@@ -225,6 +225,25 @@ test('an ACK with a guessed number proves nothing: its source may be forged', ()
   expect(proof(only([HANDSHAKE[0]!, HANDSHAKE[1]!, blind]))).toBe('syn');
 });
 
+test.each([
+  [931, 'complete'],
+  [932, 'syn'],
+])('acknowledgements may overtake all that they acknowledge (%i)', (acknowledgement, proven) => {
+  const packets = [
+    HANDSHAKE[0]!,
+    fwd(1, { flags: 'PA', sequence: 101, acknowledgement: acknowledgement - 30, payload: 20 }),
+    fwd(2, { flags: 'A', sequence: 121, acknowledgement }),
+    bwd(3, { flags: 'SA', sequence: 900, acknowledgement: 101 }),
+    bwd(4, { flags: 'PA', sequence: 901, acknowledgement: 121, payload: 30 }),
+  ];
+  expect(proof(only(packets))).toBe(proven);
+});
+
+test('a SYN acknowledges nothing, not even a SYN-ACK that ends at 0', () => {
+  const answer = bwd(1, { flags: 'SA', sequence: 2 ** 32 - 1, acknowledgement: 101 });
+  expect(proof(only([HANDSHAKE[0]!, answer]))).toBe('syn');
+});
+
 test('a connection older than the capture is proven by acknowledged payload', () => {
   const packets = [
     fwd(0, { flags: 'PA', sequence: 7, payload: 20 }),
