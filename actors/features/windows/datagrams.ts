@@ -12,7 +12,9 @@ import {
   RETRY_WEIGHT,
 } from './acquaintances.ts';
 import { E } from './conversation.ts';
+import { C, plus } from './counters.ts';
 import { areKnownPeers, hasCalled, isServed, TFTP } from './failures.ts';
+import type { Host } from './host.ts';
 import { silenceWeight } from './one-way.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
@@ -89,6 +91,9 @@ const DNS = 53;
 const PACKED_BYTES_MIN = 1_400;
 const PACKED_TIMES = 10;
 
+const isPacked = (answerBytes: number, askedBytes: number): boolean =>
+  answerBytes >= PACKED_BYTES_MIN && answerBytes >= PACKED_TIMES * askedBytes;
+
 /**
  * Whether the current datagram is at least twice as large as its request and goes to a public address. Such a request is presumed to
  * have had a spoofed source.
@@ -103,11 +108,37 @@ export const isAmplified = (
   if (turn.fromInitiator) return false;
   const asked = windows.connections.words[turn.at + E.bytes]!;
   if (sourcePort === DNS) {
-    const isPacked = payloadBytes >= PACKED_BYTES_MIN && payloadBytes >= PACKED_TIMES * asked;
-    return isUnusual && isPacked && !isPrivateAt(view, destinationAt);
+    return isUnusual && isPacked(payloadBytes, asked) && !isPrivateAt(view, destinationAt);
   }
   if (!AMPLIFIERS.has(sourcePort)) return false;
   const isLarge = payloadBytes >= windows.settings.reflectedPayloadBytesMin;
   if (!isLarge || payloadBytes < GROWN_TIMES * asked) return false;
   return !isPrivateAt(view, destinationAt);
+};
+
+/**
+ * Withdraws a DNS response that counted as reflected because the sensor saw it before its query, which is the current datagram. A
+ * resolver answers from its cache within a fraction of a millisecond, so a small delay of one direction is enough for that.
+ */
+export const takeBackReflection = (
+  windows: Windows,
+  view: DataView,
+  turn: Turn,
+  isUnusual: boolean,
+  hosts: readonly (Host | undefined)[],
+): void => {
+  const { connections, segment, settings, reflectorPorts, border } = windows;
+  const answerBytes = connections.words[turn.at + E.bytes]!;
+  if (turn.idleSeconds > 1 || !reflectorPorts.has(segment.destinationPort)) return;
+  if (answerBytes < settings.reflectedPayloadBytesMin) return;
+  // In the usual order, `isAmplified` would have counted this response.
+  const isLarge = isUnusual && isPacked(answerBytes, segment.payloadBytes);
+  if (isLarge && !isPrivateAt(view, segment.sourceAt)) return;
+  const weight = silenceWeight(border, segment, view);
+  const ipBytes = answerBytes + segment.ipBytes - segment.payloadBytes;
+  for (const host of hosts) {
+    if (host === undefined) continue;
+    plus(host, C.reflectedPackets, -weight);
+    plus(host, C.reflectedBytes, -weight * ipBytes);
+  }
 };

@@ -7,7 +7,7 @@ import { countBot } from './bots.ts';
 import { follow } from './connections.ts';
 import { C, plus } from './counters.ts';
 import { countCrafted } from './crafted.ts';
-import { isAmplified, weighDatagram } from './datagrams.ts';
+import { isAmplified, takeBackReflection, weighDatagram } from './datagrams.ts';
 import { countDealing, countPorts, countSender } from './dealings.ts';
 import {
   countFailure,
@@ -56,6 +56,9 @@ const isAnswer = (view: DataView, row: number): boolean =>
 
 const isQuestion = (view: DataView, row: number): boolean =>
   (PACKET.get.question(view, row) & (QUESTION.asked | QUESTION.answer)) === QUESTION.asked;
+
+const isUnusualType = (view: DataView, row: number): boolean =>
+  (PACKET.get.question(view, row) & QUESTION.unusual) !== 0;
 
 const V4_MAPPED = 0xffff;
 
@@ -248,12 +251,15 @@ const takeBack = (
 };
 
 /** Counts a responder's packet, with its receiver as the conversation's source and its sender as the destination. */
-const onAnswer = (windows: Windows, view: DataView, turn: Turn): void => {
+const onAnswer = (windows: Windows, view: DataView, row: number, turn: Turn): void => {
   if (!isEventful(turn)) return;
   const { sourceAt, destinationAt, destinationHash } = windows.segment;
   const beginner = open(windows, 'source', destinationHash, view, destinationAt);
   const target = isGroup(view, sourceAt) ? undefined : senderAsTarget(windows, view);
   countParties(windows, view, beginner, target, turn);
+  if (turn.answered && windows.segment.protocol === UDP && isQuestion(view, row)) {
+    takeBackReflection(windows, view, turn, isUnusualType(view, row), [beginner, target]);
+  }
 };
 
 const onDhcp = (windows: Windows, view: DataView, row: number, turn: Turn): void => {
@@ -320,7 +326,7 @@ const converse = (
       const server = senderAsTarget(windows, view);
       if (server !== undefined) plus(server, C.lostNames);
     }
-    const isUnusual = (PACKET.get.question(view, row) & QUESTION.unusual) !== 0;
+    const isUnusual = isUnusualType(view, row);
     if (receiver !== undefined && isAmplified(windows, view, turn, isUnusual)) {
       // The later parts of a fragmented datagram are counted as fragments.
       plus(receiver, C.reflectedPackets, isUnusual ? 2 : 1);
@@ -333,7 +339,7 @@ const converse = (
   noteLongService(windows, view, turn);
   if (isRefusalUnasked(p, turn)) return countRefusalUnasked(windows, view);
   if (turn.fromInitiator) countParties(windows, view, sender, receiver, turn);
-  else onAnswer(windows, view, turn);
+  else onAnswer(windows, view, row, turn);
   if (turn.stray && !turn.fromInitiator && receiver !== undefined) {
     countUnaskedAnswer(windows, receiver, view);
   }

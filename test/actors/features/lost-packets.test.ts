@@ -1,5 +1,6 @@
 /** A mirror port that is too busy loses packets which their receivers get. What is left still shows who talks with whom. */
 import { expect, test } from 'vitest';
+import { QUESTION } from '#proto/flow-batch.ts';
 import {
   ACK,
   FIN_ACK,
@@ -144,4 +145,32 @@ test('half-open checks count the same if their resets overtake the SYN-ACKs', ()
     return [of('synAck'), of('failedPairs'), of('retries'), of('handshakes')];
   };
   expect(countsOf(3)).toEqual(countsOf(1));
+});
+
+/** The responses that count as reflected at a client, if each is seen `lateMs` before a datagram that the client sends back. */
+const reflectedAt = (client: string, lateMs: number, question: number, bytes = 120): number => {
+  const packets = Array.from({ length: 100 }, (_, k): Packet[] => {
+    const [atMs, port, protocol] = [5 * k, 40_000 + k, 17];
+    const response = { from: SERVER, to: client, fromPort: 53, toPort: port, payload: bytes };
+    const query = { from: client, to: SERVER, fromPort: port, toPort: 53, payload: 40 };
+    return [
+      { ...response, atMs, protocol, question: question | QUESTION.answer },
+      { ...query, atMs: atMs + lateMs, protocol, question },
+    ];
+  });
+  const windows = windowsOf(packets.flat().sort((a, b) => a.atMs - b.atMs));
+  return lastWindow(windows, 'destination', client, 10_000).of('reflectedPackets');
+};
+
+test('DNS responses that overtake their queries are not reflected', () => {
+  expect(reflectedAt(CLIENT, 1, QUESTION.asked)).toBe(0);
+  expect(reflectedAt('203.0.113.9', 1, QUESTION.asked, 1_400)).toBe(0);
+});
+
+test.each([
+  ['the victim echoes them', CLIENT, 1, QUESTION.asked | QUESTION.answer],
+  ['a query comes seconds later', CLIENT, 3_000, QUESTION.asked],
+  ['they amplify spoofed queries', '203.0.113.9', 1, QUESTION.asked | QUESTION.unusual],
+])('they still are if %s', (_, client, lateMs, question) => {
+  expect(reflectedAt(client, lateMs, question, 1_400)).toBeGreaterThan(90);
 });
