@@ -44,7 +44,9 @@ const words = ({ incidents }: Judged): string =>
     .join('; ') || 'nothing';
 
 const isRight = (scenario: Scenario, { threat }: Judged['incidents'][number]): boolean =>
-  expectedOf(scenario.class)?.includes(threat) === true;
+  [scenario.class, scenario.alsoClass ?? scenario.class].some((one) =>
+    expectedOf(one)?.includes(threat),
+  );
 
 const rowOf = (scenario: Scenario, judged: readonly Judged[]): string[] => {
   const isAttack = expectedOf(scenario.class)?.length !== 0;

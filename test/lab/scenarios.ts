@@ -42,6 +42,8 @@ export type Scenario = {
   readonly name: string;
   /** As in the names of files: `<class>__lab-<name>__<seed>.pcap`. */
   readonly class: string;
+  /** Another class that the attack belongs to. An incident of that class is not false, but does not count as finding the attack. */
+  readonly alsoClass?: string;
   readonly views: Views;
   /** What went on before the attack, and goes on beside it. */
   readonly past?: (scene: Scene) => void;
@@ -155,10 +157,11 @@ const intruders: readonly Scenario[] = [
       ['pushed-program', 'c2', pushed],
       ['hidden-chat', 'c2', hiddenChat],
       ['idle-polls', 'c2', idlePolls],
-      ['recruiting', 'c2', recruiting],
       ['remote-start', 'lateral', remoteStart],
     ] as const
   ).map(([name, of, make]) => ({ name, class: of, views: OFFICE, make })),
+  // A worm finds its victims by a horizontal scan.
+  { name: 'recruiting', class: 'c2', alsoClass: 'port_scan', views: OFFICE, make: recruiting },
   { name: 'ping-channel', class: 'c2', views: BOTH_WAYS, make: pingChannel },
   { name: 'theft', class: 'exfil', views: OFFICE, past: before(26), make: theft },
   { name: 'nameless', class: 'anomaly', views: OFFICE, past: ordinaryDay, make: nameless },
