@@ -1,7 +1,11 @@
 /** What happens next: by time, and in the order of scheduling where times are equal. */
 export type Scheduled = { readonly atMs: number; readonly order: number; readonly run: () => void };
 
-export type Heap = { push(atMs: number, run: () => void): void; pop(): Scheduled | undefined };
+export type Heap = {
+  push(atMs: number, run: () => void): void;
+  peek(): Scheduled | undefined;
+  pop(): Scheduled | undefined;
+};
 
 const before = (a: Scheduled, b: Scheduled): boolean =>
   a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
@@ -44,5 +48,5 @@ export const heap = (): Heap => {
     sink();
     return first;
   };
-  return { push, pop };
+  return { push, peek: () => items[0], pop };
 };

@@ -260,12 +260,10 @@ const advance = (
   halt: () => boolean,
 ): void => {
   while (!halt()) {
-    const next = queue.pop();
+    const next = queue.peek();
     if (next === undefined) return;
-    if (next.atMs > untilMs) {
-      queue.push(next.atMs, next.run);
-      return setClock(untilMs);
-    }
+    if (next.atMs > untilMs) return setClock(untilMs);
+    queue.pop();
     setClock(next.atMs);
     next.run();
   }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Cluster, cluster } from '#test/kit/simulator/cluster.ts';
+import { simulate } from '#test/kit/simulator/simulator.ts';
 
 /** View v is led by v1, v2, v3, v4, v1, ... */
 const four = (seed = 1): Cluster => {
@@ -159,4 +160,13 @@ test('cut off and healed over and over, everybody ends at the same height', () =
   expect(new Set(made.heights()).size).toBe(1);
   for (const node of made.nodes) expect(node.mempool.size).toBe(0);
   expect(made.violation()).toBeUndefined();
+});
+
+test('a pause of the simulation does not reorder what is due at the same time', () => {
+  const { world, runUntil } = simulate({ seed: 1, n: 4 });
+  const done: string[] = [];
+  for (const name of ['parent', 'child']) world.later(3, () => done.push(name));
+  runUntil(1);
+  runUntil(5);
+  expect(done).toEqual(['parent', 'child']);
 });
