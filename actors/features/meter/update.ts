@@ -147,11 +147,20 @@ const begin = (slab: Float64Array, base: number, view: DataView, at: number, tim
 };
 
 /** Counts a DNS message. A repeated name adds no bytes. Among several domains, the one with the most name bytes is kept. */
-const ask = (slab: Float64Array, base: number, view: DataView, at: number, bits: number): void => {
+const ask = (
+  slab: Float64Array,
+  base: number,
+  view: DataView,
+  at: number,
+  bits: number,
+  forward: boolean,
+): void => {
   if ((bits & QUESTION.answer) !== 0) {
     if ((bits & QUESTION.noSuchName) !== 0) add(slab, base + S.noSuchNames, 1);
     return;
   }
+  // If a response overtook its query, the resolver is the initiator. With that query, the client would pass for a resolver.
+  if (!forward) return;
   add(slab, base + S.questions, 1);
   if ((bits & QUESTION.unusual) !== 0) add(slab, base + S.unusualQuestions, 1);
   const head = view.getUint32(at + P.domainHead, true);
@@ -224,7 +233,7 @@ export const addPacket = (
   const label = view.getUint16(at + P.labelIndex, true);
   if (label !== 0) slab[base + S.labelIndex] = label;
   const question = view.getUint16(at + P.question, true);
-  if ((question & QUESTION.asked) !== 0) ask(slab, base, view, at, question);
+  if ((question & QUESTION.asked) !== 0) ask(slab, base, view, at, question, forward);
   else if (question !== 0) heedServerName(slab, base, question);
   const doubts = view.getUint32(at + P.doubts, true);
   if (doubts !== 0) slab[base + S.doubts] = slab[base + S.doubts]! | doubts;

@@ -106,14 +106,12 @@ const isHalfHeard = (clues: number, doubts: number): boolean =>
 
 /**
  * If the capture starts in the middle of a connection, the server may be mistaken for the initiator. Programs with a known message
- * format use it in both directions, so their flows can be reversed. So can a DNS lookup whose response reached the sensor first.
+ * format use it in both directions, so their flows can be reversed.
  */
 const turned = (contact: Contact): Contact => {
   const { from, to, source, target, fromPort, toPort, upBytes, downBytes } = contact;
   const isLate = !contact.isBegun && (contact.doubts & KNOWN_FORM) !== 0;
-  const isOfServer = isLate && fromPort < CLIENT_PORT_FROM && toPort >= CLIENT_PORT_FROM;
-  const isOfResolver = contact.asks !== undefined && fromPort === DNS_PORT && toPort !== DNS_PORT;
-  if (!isOfServer && !isOfResolver) return contact;
+  if (!isLate || fromPort >= CLIENT_PORT_FROM || toPort < CLIENT_PORT_FROM) return contact;
   return {
     ...{ ...contact, from: to, to: from, source: target, target: source },
     ...{ fromPort: toPort, toPort: fromPort, upBytes: downBytes, downBytes: upBytes },

@@ -15,7 +15,6 @@ export type Flow = {
   readonly atS: number;
   readonly from?: string;
   readonly to: string;
-  readonly fromPort?: number;
   readonly port?: number;
   readonly up?: number;
   readonly down?: number;
@@ -56,7 +55,6 @@ export const batchOf = (flows: readonly Flow[]) => {
         atS,
         from = ME,
         to,
-        fromPort = 0,
         port = 443,
         up = 500,
         down = 200,
@@ -94,7 +92,6 @@ export const batchOf = (flows: readonly Flow[]) => {
       address.destination(view, row).set(parseIp(to)!);
       set.firstUs(view, row, (BEGAN_S + atS) * 1e6);
       set.lastUs(view, row, (BEGAN_S + atS + 0.2) * 1e6);
-      set.sourcePort(view, row, fromPort);
       set.destinationPort(view, row, port);
       set.protocol(view, row, 6);
       set.packets(view, row, 10);

@@ -70,11 +70,6 @@ test.each([
   expect(foundAfter([READ, use], 9 * DAY_S, flows)).toEqual(C2);
 });
 
-test('a client does not become a resolver because a response has overtaken its query', () => {
-  const overtaken = { ...ASKED, from: '10.0.0.53', fromPort: 53, port: 50_000 };
-  expect(foundAfter([READ, overtaken], 60, LOOKUPS)).toEqual(C2);
-});
-
 test('a resolver is still one after the sensor was off for a month', () => {
   expect(foundAfter([{ ...ASKED, atS: -30 * DAY_S }], 0, LOOKUPS)).toEqual([]);
 });

@@ -4,17 +4,9 @@ import { asksOf } from '#actors/math/habits/asks.ts';
 import { putQuestion } from '#actors/telemetry/capture/question.ts';
 import { kindOfServerName } from '#actors/telemetry/capture/server-name.ts';
 import { FLOW, PACKET, QUESTION, recordsOf } from '#proto/flow-batch.ts';
+import { dnsMessage } from '#test/kit/traffic/packets.ts';
 
 const { asked, unusual, answer, noSuchName } = QUESTION;
-
-const messageOf = (name: string, type = 1, flags = 0x0100): Uint8Array => {
-  const labels = name.split('.').flatMap((label) => [label.length, ...Buffer.from(label)]);
-  return Uint8Array.of(
-    ...[7, 7, flags >> 8, flags & 0xff, 0, 1, 0, 0, 0, 0, 0, 0],
-    ...labels,
-    ...[0, type >> 8, type & 0xff, 0, 1],
-  );
-};
 
 const read = (message: Uint8Array, end = message.length, offset = 0): DataView => {
   const record = recordsOf(new Uint8Array(PACKET.size));
@@ -41,7 +33,7 @@ test.each([
   // Nobody registers below a name with digits: a program talks with its own server.
   ['dnscat.9af3017c55', '', 18],
 ])('of %s the registered domain and the length below it are kept', (name, domain, bytes) => {
-  const record = read(messageOf(name));
+  const record = read(dnsMessage(name));
   expect(domainIn(record)).toBe(domain);
   expect(PACKET.get.nameBytes(record, 0)).toBe(bytes);
   expect(PACKET.get.question(record, 0)).toBe(asked);
@@ -49,9 +41,9 @@ test.each([
 
 test('types that clients seldom need, answers and missing names are told apart', () => {
   const kindOf = (message: Uint8Array): number => PACKET.get.question(read(message), 0);
-  expect(kindOf(messageOf('a.example.com', 16))).toBe(asked | unusual);
-  expect(kindOf(messageOf('a.example.com', 28, 0x8180))).toBe(asked | answer);
-  expect(kindOf(messageOf('a.example.com', 1, 0x8183))).toBe(asked | answer | noSuchName);
+  expect(kindOf(dnsMessage('a.example.com', 16))).toBe(asked | unusual);
+  expect(kindOf(dnsMessage('a.example.com', 28, 0x8180))).toBe(asked | answer);
+  expect(kindOf(dnsMessage('a.example.com', 1, 0x8183))).toBe(asked | answer | noSuchName);
 });
 
 test.each([
@@ -64,22 +56,22 @@ test.each([
   ['microsoft.company', 0],
   ['symantec.com.de', 0],
 ])('only the whole domain tells whether %s belongs to a vendor', (name, kind) => {
-  expect(PACKET.get.question(read(messageOf(name)), 0)).toBe(asked | kind);
+  expect(PACKET.get.question(read(dnsMessage(name)), 0)).toBe(asked | kind);
   expect(kindOfServerName(name) & QUESTION.maker).toBe(kind);
 });
 
 test('a name is known again whatever its letters look like', () => {
-  const hashOf = (name: string): number => PACKET.get.nameHash(read(messageOf(name)), 0);
+  const hashOf = (name: string): number => PACKET.get.nameHash(read(dnsMessage(name)), 0);
   expect(hashOf('wWw.ExaMple.com')).toBe(hashOf('www.example.com'));
   expect(hashOf('www2.example.com')).not.toBe(hashOf('www.example.com'));
 });
 
 test.each(['printer', '7.2.0.192.in-addr.arpa'])('%s is no name of others', (name) => {
-  expect(PACKET.get.question(read(messageOf(name)), 0)).toBe(0);
+  expect(PACKET.get.question(read(dnsMessage(name)), 0)).toBe(0);
 });
 
 test('of a name that was cut off nothing is told', () => {
-  const message = messageOf('some.name.example.com');
+  const message = dnsMessage('some.name.example.com');
   for (let end = 0; end < message.length - 5; end += 1) {
     expect(PACKET.get.question(read(message, end), 0)).toBe(0);
   }
@@ -88,7 +80,7 @@ test('of a name that was cut off nothing is told', () => {
 test('any bytes are read within their bounds, and what is behind them changes nothing', () => {
   const bytes = fc.uint8Array({ maxLength: 300 });
   const damaged = fc.tuple(fc.nat(60), fc.nat(255)).map(([at, value]) => {
-    const message = messageOf('some.name.of.mine.example.co.uk');
+    const message = dnsMessage('some.name.of.mine.example.co.uk');
     message[at % message.length] = value;
     return message;
   });

@@ -50,7 +50,11 @@ export const flowsOf = (batches: readonly FlowBatch[]): MeteredFlow[] =>
     }));
   });
 
-export type Metered = { readonly flows: MeteredFlow[]; readonly counts: CaptureCounts };
+export type Metered = {
+  readonly flows: MeteredFlow[];
+  readonly batches: readonly FlowBatch[];
+  readonly counts: CaptureCounts;
+};
 
 /** Meters a whole capture given as bytes (a file that was read, or one built in a test). */
 export const meterBytes = (bytes: Uint8Array, settings: object = {}): Metered => {
@@ -66,7 +70,7 @@ export const meterBytes = (bytes: Uint8Array, settings: object = {}): Metered =>
   }
   meter.flush();
   batches.push(...meter.take(true));
-  return { flows: flowsOf(batches), counts: reader.counts };
+  return { flows: flowsOf(batches), batches, counts: reader.counts };
 };
 
 export const meterFile = (file: string, settings: object = {}): Metered => {

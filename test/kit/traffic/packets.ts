@@ -58,6 +58,16 @@ export const udp = (from: number, to: number, payload: number): number[] => [
   ...Array.from({ length: payload }, () => 0x62),
 ];
 
+/** A DNS message with one question and no records. */
+export const dnsMessage = (name: string, type = 1, flags = 0x0100): Uint8Array => {
+  const labels = name.split('.').flatMap((label) => [label.length, ...Buffer.from(label)]);
+  return Uint8Array.of(
+    ...[7, 7, flags >> 8, flags & 0xff, 0, 1, 0, 0, 0, 0, 0, 0],
+    ...labels,
+    ...[0, type >> 8, type & 0xff, 0, 1],
+  );
+};
+
 export const icmp = (type: number, code: number, payload: number): number[] => [
   type,
   code,
