@@ -156,12 +156,16 @@ const TIMER_SPREAD_MAX = 0.1;
 const isSameSize = (some: readonly number[], others: readonly number[]): boolean =>
   Math.abs(medianOf(some) - medianOf(others)) <= HIDDEN_SIZE_SPREAD_MAX * medianOf(some);
 
-/** The sorted calls of a series and the host's equal calls to other addresses, with their interval; undefined unless they follow one timer. */
-const pollingOf = (
+/**
+ * Whether the series and the host's equal calls to other addresses follow one timer. A program that polls a name with several
+ * addresses reaches each after a random number of intervals. No such gap is short, and sooner or later forty in a row are not long
+ * either, so they look as if they were drawn between two bounds.
+ */
+const isPartOfPolling = (
   { settled }: Kept<Series>,
   series: Series,
   { source, target, toPort }: Contact,
-): { readonly atS: readonly number[]; readonly timerS: number } | undefined => {
+): boolean => {
   const [port, portAt] = [String(toPort), source.length + target.length];
   const alike = settled.values.filter((other, slot) => {
     const key = settled.keys[slot]!;
@@ -173,39 +177,7 @@ const pollingOf = (
   // Each series keeps only its newest calls, so older ones would have holes between them.
   const atS = alike.flatMap((one) => one.atS).sort((a, b) => a - b);
   const rhythm = rhythmOf({ atS: atS.slice(-CALLS_KEPT) });
-  const isTimer = rhythm !== undefined && rhythm.share <= TIMER_SPREAD_MAX;
-  return isTimer ? { atS, timerS: rhythm.median } : undefined;
-};
-
-/**
- * A program that polls a name with several addresses reaches each after a random number of intervals. No such gap is short, and
- * sooner or later forty in a row are not long either, so they look as if they were drawn between two bounds.
- */
-const isPartOfPolling = (kept: Kept<Series>, series: Series, contact: Contact): boolean =>
-  pollingOf(kept, series, contact) !== undefined;
-
-/** Half of `FAR_GAPS_MAX`. A rhythm that is due to luck hardly ever has fewer odd gaps. */
-const BY_LOT_SHARE_MIN = 0.1;
-/** A gap of one interval more or less than the usual two differs by a half, and a timer varies by less. */
-const ODD_GAP_SHARE = 0.3;
-
-/**
- * With only two addresses, such a program sooner or later has a plain rhythm at one of them. It still has odd gaps, in which other
- * addresses took each turn. A beacon that uses its addresses in a fixed order has none, and nothing fills the gap of a missed call.
- */
-const isByLot = (kept: Kept<Series>, series: Series, contact: Contact, gapS: number): boolean => {
-  const spans = series.atS.slice(1).map((toS, i) => ({ fromS: series.atS[i]!, toS }));
-  const odd = spans.filter(({ fromS, toS }) => Math.abs(toS - fromS - gapS) > ODD_GAP_SHARE * gapS);
-  const oddMin = BY_LOT_SHARE_MIN * spans.length;
-  const polling = odd.length > oddMin ? pollingOf(kept, series, contact) : undefined;
-  if (polling === undefined) return false;
-  const { atS, timerS } = polling;
-  const usualTurns = Math.round(gapS / timerS);
-  const filled = odd.filter(({ fromS, toS }) => {
-    const turns = atS.indexOf(toS) - atS.indexOf(fromS);
-    return turns !== usualTurns && turns === Math.round((toS - fromS) / timerS);
-  });
-  return filled.length > oddMin;
+  return rhythm !== undefined && rhythm.share <= TIMER_SPREAD_MAX;
 };
 
 /** Connections within a second count as one call, which gives any steady stream of them a rhythm of little more than a second. */
@@ -340,7 +312,7 @@ export const listen = (
       series.polledS = contact.beganS;
       return undefined;
     }
-  } else if (!isStranger && isByLot(callbacks.series, series, contact, gapS)) return undefined;
+  }
   host.beaconS = contact.beganS;
   const calls = series.atS.length;
   if (calls >= SUSPECT_CALLS) suspect(host, 'callbacks', series.sinceS);

@@ -95,34 +95,6 @@ test.each([
   expect(isMasterAccused(flows)).toBe(true);
 });
 
-/** A program that calls every 15 seconds, at the address that each digit stands for. A space is a call that the sensor missed. */
-const callsAt = (places: string, over: Partial<Flow> = {}): Flow[] =>
-  [...places].flatMap((place, i) =>
-    place === ' ' ? [] : [{ atS: 15 * i, to: `198.51.100.${place}`, ...over }],
-  );
-
-const LUCKY = '11121111112111111211111';
-
-test.each([
-  ['mostly the same', LUCKY],
-  ['mostly the other', '121212112121212212121121212121221212112'],
-])('a program that picks one of two addresses by lot, %s one, is no beacon', (_, places) => {
-  const habits = newHabits(settings);
-  expect(judge(callsAt(places), habits)).toEqual([]);
-  expect(habits.hosts.known.values.map(({ suspectFor }) => suspectFor)).toEqual(['nothing']);
-});
-
-test.each([
-  ['uses its addresses in turn', callsAt('12'.repeat(20))],
-  ['uses them in turn, and calls are missed', callsAt('12121 1212 2'.repeat(5))],
-  ['moves to another address', callsAt('1'.repeat(10) + '2'.repeat(20))],
-  ['has calls that are missed', callsAt(LUCKY.replaceAll('2', ' '))],
-  ['has equal calls between its own', [...calls(20, 15), ...calls(3, 90, { to: '23.0.0.1' }, 7)]],
-  ['calls strangers', callsAt(LUCKY, { clues: CLUE.lone })],
-])('a beacon is found if it %s', (_, flows) => {
-  expect(judge(flows.toSorted((a, b) => a.atS - b.atS))).not.toEqual([]);
-});
-
 test.each([
   ['by chance', calls(40, 60).map((one, i) => ({ ...one, atS: 60 * i + 55 * ((i * i) % 7) }))],
   ['of all sizes', calls(40, 60).map((one, i) => ({ ...one, up: 300 + 900 * (i % 5) }))],
