@@ -72,8 +72,6 @@ export const E = {
   request: 11,
   /** SSH reuses the word for the server's shortest encrypted response of several segments; 0 = none yet. */
   shortestAnswer: 11,
-  /** TLS reuses the word for the number of times that the initiator has sent after a response. */
-  tlsTurns: 11,
   /** UDP reuses the word, through `weights`, for the lowest weight of any datagram so far; 0 = none yet. */
   lightest: 11,
   firstSecond: 12,

@@ -4,30 +4,22 @@
  */
 import { REPEATS_MAX, REPEATS_UNIT } from '#proto/flow-batch.ts';
 import type { Segment } from './segment.ts';
-import { CONTROL_BYTES_MAX, isRequest, isWeb, type Turn } from './turn.ts';
+import { isWeb, type Turn } from './turn.ts';
 
 /** A repeated exchange: the request's size or hash, the response's size, and a count that other exchanges reduce. */
 type Run = { asked: number; answerBytes: number; length: number };
 
 /** One run of requests with their answers, and one of whole connections, as they were in `second`. */
-export type Repeats = {
-  readonly requests: Run;
-  readonly connections: Run;
-  second: number;
-  /** The run of requests has repeated a request and its response, not a step of TLS that all connections share. */
-  isOfContent: boolean;
-};
+export type Repeats = { readonly requests: Run; readonly connections: Run; second: number };
 
 export const newRepeats = (): Repeats => ({
   requests: { asked: 0, answerBytes: 0, length: 0 },
   connections: { asked: 0, answerBytes: 0, length: 0 },
   second: 0,
-  isOfContent: false,
 });
 
 export const forgetRepeats = (repeats: Repeats): void => {
   repeats.requests.length = repeats.connections.length = repeats.second = 0;
-  repeats.isOfContent = false;
 };
 
 /** The share of a run that is left after a second. A run thus covers about ten seconds, and a monitor's checks never add up. */
@@ -72,38 +64,15 @@ const extend = (run: Run, asked: number, answerBytes: number, slackBytes = 0): v
 const endsInRun = ({ asked, answerBytes }: Run, turn: Turn): boolean =>
   turn.lastAnswerBytes === answerBytes && turn.initiatorBytes % asked === 0;
 
-/** These turns of a TLS client follow the server's keys, and then its session tickets, with or without the first response. */
-const OPENING_TURNS = 2;
-
-/** Opening and closing a TLS connection are no other requests, so they do not interrupt a run of real ones. */
-const noteRequest = (repeats: Repeats, p: Segment, turn: Turn): void => {
-  const { requests } = repeats;
-  const { tlsTurn, readBytes } = turn;
-  const isControl = tlsTurn > 0 && !isRequest(turn, p.payloadBytes);
-  const isContent = !isControl && (tlsTurn === 0 || tlsTurn > OPENING_TURNS);
-  if (!isContent && repeats.isOfContent) {
-    const fits = p.payloadBytes === requests.asked && readBytes === requests.answerBytes;
-    // The alert that closes a connection follows its last response, which may be the only one that differs.
-    if (fits || isControl) extend(requests, requests.asked, readBytes);
-    return;
-  }
-  extend(requests, p.payloadBytes, readBytes);
-  if (p.payloadBytes === requests.asked && readBytes === requests.answerBytes)
-    repeats.isOfContent = isContent && requests.length > 0;
-};
-
 /** Follows a packet of a conversation that the client has begun. */
 export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   // A spoofing sender can fake responses through its acknowledgement numbers.
   if (!turn.isProven || !isWeb(turn)) return;
   age(repeats, p.second);
   const { requests } = repeats;
-  if (turn.asked) noteRequest(repeats, p, turn);
+  if (turn.asked) extend(requests, p.payloadBytes, turn.readBytes);
   if (!turn.closed) return;
-  // Where no handshake interrupts the run, a last response that differs has to.
-  const endsTls = turn.helloBytes > 0 && turn.lastAnswerBytes > CONTROL_BYTES_MAX;
-  if ((endsTls && repeats.isOfContent) || endsInRun(requests, turn))
-    extend(requests, requests.asked, turn.lastAnswerBytes);
+  if (endsInRun(requests, turn)) extend(requests, requests.asked, turn.lastAnswerBytes);
   const slackBytes = turn.helloBytes > 0 ? SIGNATURE_SLACK_BYTES : 0;
   extend(repeats.connections, turn.initiatorBytes, turn.answerBytes, slackBytes);
 };

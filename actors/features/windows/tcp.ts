@@ -218,9 +218,6 @@ const listen = (table: Connections, at: number, p: Segment): void => {
     if (p.speech === SPEECH.secret && table.words[at + E.bytes]! === 0) {
       table.words[at + E.hello] = p.payloadBytes;
     }
-    if (turn.readBytes > 0 && table.words[at + E.hello] !== 0) {
-      turn.tlsTurn = table.words[at + E.tlsTurns] = table.words[at + E.tlsTurns]! + 1;
-    }
     if (p.speech === SPEECH.webRequest) {
       if ((p.webMarks & PACKET_MARK.parts) !== 0) turn.stalled = true;
       if ((p.webMarks & PACKET_MARK.passedOn) !== 0) turn.pages = -1;

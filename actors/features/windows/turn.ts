@@ -70,8 +70,6 @@ export type Turn = {
   lastAnswerBytes: number;
   /** The size of a TLS client's first segment, which is included in `initiatorBytes`. */
   helloBytes: number;
-  /** If the packet begins a turn of a TLS client after its hello, the number of that turn; otherwise 0. */
-  tlsTurn: number;
   /** An SSH login succeeded, or a login of any protocol may have succeeded in segments that the sensor missed. */
   gotIn: boolean;
   /** An SSH login was actually seen to succeed. */
@@ -122,7 +120,6 @@ export const newTurn = (): Turn => ({
   answerBytes: 0,
   lastAnswerBytes: 0,
   helloBytes: 0,
-  tlsTurn: 0,
   gotIn: false,
   isLoginSeen: false,
   isBeforeLogin: false,
@@ -140,7 +137,6 @@ export const clearTurn = (turn: Turn): void => {
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
-  turn.tlsTurn = 0;
 };
 
 /** Whether the conversation uses HTTP or TLS. */
@@ -151,7 +147,7 @@ export const isWeb = ({ speech }: Turn): boolean =>
   speech === SPEECH.secret;
 
 /** A TLS record this short closes a connection or pings a WebSocket. The shortest HTTP/2 request has 34 bytes. */
-export const CONTROL_BYTES_MAX = 31;
+const CONTROL_BYTES_MAX = 31;
 
 export const isRequest = (turn: Turn, payloadBytes: number): boolean =>
   turn.asked && isWeb(turn) && (turn.speech !== SPEECH.secret || payloadBytes > CONTROL_BYTES_MAX);

@@ -252,42 +252,39 @@ test('bots that reconnect after every second request are a flood too', async () 
   expect(incidents.map(({ threat }) => threat)).toEqual(['ddos']);
 });
 
-type Fetches = { readonly perSecond: number; readonly each: number; readonly isVaried?: boolean };
+type Jobs = { readonly clients: number; readonly perSecond: number; readonly isListed: boolean };
 
-/** Sixty clients fetch over TLS 1.3, and reconnect after `each` requests. The first response comes with session tickets. */
-const overNewSessions =
-  ({ perSecond, each, isVaried = false }: Fetches) =>
+/** Each job resumes a TLS 1.2 session and checks five objects. If `isListed`, it first fetches their list, whose size varies. */
+const resumedJobs =
+  ({ clients, perSecond, isListed }: Jobs) =>
   (scene: Scene): void => {
     const { rng, beganUs } = scene;
     const site = { server: scene.inside(3), port: 443 };
+    const each = isListed ? 6 : 5;
     visitors(scene, site, 1, beganUs, beganUs + 50e6);
-    for (let k = 0; k < 60; k += 1) {
+    for (let k = 0; k < clients; k += 1) {
       const client = scene.outside();
       for (let atS = 32 + rng.unit(); atS < 47; atS += each / perSecond) {
-        const line = talk(scene, { ...site, client, atUs: beganUs + atS * 1e6, tripUs: 2_000 });
+        const line = talk(scene, { ...site, client, atUs: beganUs + atS * 1e6, tripUs: 500 });
         line.open();
         line.say('client', 517, '\x16\x03\x01');
-        line.say('server', 1_400, '\x16\x03\x03');
-        line.say('client', 80, '\x14\x03\x03');
+        line.say('server', 141, '\x16\x03\x03');
+        line.say('client', 51, '\x14\x03\x03');
         for (let i = 0; i < each; i += 1) {
-          if (i > 0) line.wait(1e6 / perSecond - 2_000);
-          const bytes = isVaried ? rng.between(600, 900) : 800;
+          if (i > 0) line.wait(1e6 / perSecond - 500);
           line.say('client', 200, '\x17\x03\x03');
-          line.say('server', bytes + (i === 0 ? 540 : 0), '\x17\x03\x03');
+          line.say('server', isListed && i === 0 ? rng.between(600, 900) : 280, '\x17\x03\x03');
         }
-        line.say('client', 24, '\x17\x03\x03');
         line.close('client');
       }
     }
   };
 
-test.each([
-  [{ perSecond: 3, each: 5 }, ['ddos']],
-  [{ perSecond: 1, each: 5 }, []],
-  [{ perSecond: 4, each: 2, isVaried: true }, []],
-])('clients that open new TLS sessions, with %j, are reported as %j', async (fetches, threats) => {
-  const { incidents } = await judged(overNewSessions(fetches));
-  expect(incidents.map(({ threat }) => threat)).toEqual(threats);
+test.each<Jobs>([
+  { clients: 40, perSecond: 4, isListed: true },
+  { clients: 25, perSecond: 3, isListed: false },
+])('jobs that would be no flood in one TLS session are none in many: %j', async (jobs) => {
+  expect((await judged(resumedJobs(jobs))).incidents).toEqual([]);
 });
 
 type Exchanges = { readonly equal: number; readonly end: 'alert' | 'FIN' | 'nothing' };
