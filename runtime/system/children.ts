@@ -12,7 +12,6 @@ import type { Address, Started } from '../actor.ts';
 import { KEEPER } from '../durable/keeping.ts';
 import { withOwnMailboxes } from '../durable/lines.ts';
 import { type ChildSpec, SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
-import { withDeadline } from '../thread/port.ts';
 import { Refusal } from './census.ts';
 import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
 import { CLOSE_MS, dropFolders, type Member } from './member.ts';
@@ -45,9 +44,6 @@ type Line = {
   readonly stopped: PromiseWithResolvers<never>;
 };
 
-/** How long a child that has stopped waits for those that are being stopped, so that the threads hear of them all at once. */
-const GATHER_MS = 500;
-
 const stoppedEarly = (path: string): Error => new Error(`${path} was stopped while it started`);
 
 export class Children {
@@ -58,8 +54,6 @@ export class Children {
   private readonly vacancies: Vacancies;
   /** In start order. If several have the same path, all but the last are ending. */
   private readonly lines = new Set<Line>();
-  /** The stops that the supervision has yet to carry out. */
-  private readonly removals = new Set<Promise<void>>();
 
   constructor(
     spec: SystemSpec,
@@ -210,10 +204,7 @@ export class Children {
     for (const member of members) {
       await drainOne(this.population, member, Number.POSITIVE_INFINITY, this.on.drained);
     }
-    const removal = this.supervision.remove(members);
-    this.removals.add(removal);
-    await removal;
-    this.removals.delete(removal);
+    await this.supervision.remove(members);
     // An io that is still closing may write into its folder.
     await Promise.all(members.map((m) => closedAfterCrash(this.population, m)));
     // The system's shutdown stops all actors that are still in the tree, and their threads.
@@ -222,13 +213,7 @@ export class Children {
     this.on.removed(this.population.census.remove(path));
     this.supervision.forget(members);
     this.left(members);
-    await this.vacancies.add(members, () => this.othersRemoved());
-  }
-
-  private async othersRemoved(): Promise<void> {
-    if (this.removals.size === 0) return;
-    // Those that take longer notify the threads later.
-    await withDeadline(Promise.all(this.removals), GATHER_MS, 'stopping').catch(() => {});
+    await this.vacancies.add(members);
   }
 
   /** Nobody waits for the io of a `brutal_kill` actor, so on a thread that lives on it may still be closing and need its folder. */

@@ -19,6 +19,8 @@ export class Vacancies {
   private readonly waiting: Child[] = [];
   /** The children of which the threads will be notified next. */
   private batch: { readonly children: Child[]; readonly notified: Promise<void> } | undefined;
+  /** Settles when the latest batch is over. */
+  private latest: Promise<unknown> = Promise.resolve();
   private timer: NodeJS.Timeout | undefined;
 
   constructor(population: Population, warn: (text: string) => void) {
@@ -28,16 +30,17 @@ export class Vacancies {
 
   /**
    * Queues the places of actors that have left the tree. Resolves when all threads have been notified. That takes three calls to
-   * every thread, which are shared with all actors that are added before `others` resolves.
+   * every thread, which are shared with all actors that are added while the calls for earlier ones are under way.
    */
-  add(members: readonly Member[], others?: () => Promise<unknown>): Promise<void> {
+  add(members: readonly Member[]): Promise<void> {
     if (this.batch === undefined) {
       const children: Child[] = [];
-      const notified = Promise.resolve(others?.()).then(() => {
+      const notified = this.latest.then(() => {
         this.batch = undefined;
         return this.notify(children);
       });
       this.batch = { children, notified };
+      this.latest = Promise.allSettled([notified]);
     }
     this.batch.children.push(members);
     return this.batch.notified;
