@@ -139,8 +139,8 @@ export const shutDown = async (
   const endings: Promise<void>[] = [];
   // If all actors of a thread have stopped while they drained, each of them finds it empty.
   const terminations = new Map<Thread, Promise<boolean>>();
-  for (const member of [...population.members].reverse()) {
-    const mayMs = Math.max(1, shareOf(untilMs - performance.now(), member.place.index));
+  for (const [waiting, member] of [...population.members.entries()].reverse()) {
+    const mayMs = Math.max(1, shareOf(untilMs - performance.now(), waiting));
     if (member.state === 'running') {
       const stopped = withDeadline(closeActor(population, member), mayMs, member.place.path);
       if (!(await stopped.catch(() => false))) late.add(member.place.path);
