@@ -6,6 +6,7 @@ import type { GroupOptions } from './child-options.ts';
 import { checkAlone, checkNotImporting, checkPhases, groupOf, parsed } from './child-spec.ts';
 import { connectControl, controlPath } from './control/control.ts';
 import { kafkaOptions } from './durable/kafka-options.ts';
+import type { KafkaOptions } from './durable/keeping.ts';
 import { withMailboxes } from './durable/lines.ts';
 import type { RuntimeEvent } from './events.ts';
 import type { NodesOptions } from './remote/nodes.ts';
@@ -32,9 +33,10 @@ export type SystemOptions = Omit<GroupOptions, 'name' | 'restart' | 'significant
       | 'trace'
       | 'flightMessages'
       | 'otlp'
-      | 'kafka'
     >
   > & {
+    /** The brokers of durable mailboxes that have a topic. */
+    readonly kafka?: KafkaOptions | undefined;
     /** Name of the node (default `local`). */
     readonly name?: string;
     /** Folder for the actors' data and for crash reports (default `./data`). It is created on first use. */
