@@ -144,8 +144,12 @@ describe.each(SEEDS)('a node in trouble, seed %i', (seed) => {
       await goesOn;
 
       const waits = waitsOf(run);
-      disk!.fill();
-      await whileRunning(run, () => waitsOf(run) > waits, 100);
+      // The node can free room itself, as when it gives up a half-made SQL database, and would then never wait.
+      const waitsAgain = (): boolean => {
+        disk!.fill();
+        return waitsOf(run) > waits;
+      };
+      await whileRunning(run, waitsAgain, 100);
       await kill(run);
       // Files that were deleted but open are gone with their process, and their room is free.
       disk!.fill();
