@@ -7,6 +7,7 @@
  * Every other entry stays as long as in a plain Lru with one slot less. Evicting entries that were seldom used would not do: an attack
  * that has just begun looks like one of the forged sources of a flood.
  */
+import { fnv1a } from './fnv.ts';
 import { type Lru, newLru, put, remove, touch } from './lru.ts';
 
 export type CrowdedLru<V> = Lru<string, V> & {
@@ -14,7 +15,7 @@ export type CrowdedLru<V> = Lru<string, V> & {
   uses: number;
   /** By slot, when the entry was last used. */
   readonly usedAt: number[];
-  /** By the hash of a key that was evicted while it was in use, when it was last used. */
+  /** By the hash of a key that was evicted while it was in use, when it was last used. A collision costs a key one turn as a guest. */
   readonly evicted: Lru<number, number>;
   guest: string | undefined;
 };
@@ -30,15 +31,6 @@ const EVICTED_PER_ENTRY = 3;
 /** A guest's uses are one burst, and do not make it stay, until the table has been used this often for each of its entries. */
 const BURST_USES_PER_ENTRY = 1 / 16;
 
-/** FNV-1a. Two keys with the same hash cost one of them a turn as a guest. */
-const hashOf = (key: string): number => {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < key.length; at += 1) {
-    hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
-  }
-  return hash;
-};
-
 /** Gives the slot of the oldest entry to a key that the table does not hold. */
 const replaceOldest = <V>(
   table: CrowdedLru<V>,
@@ -49,8 +41,8 @@ const replaceOldest = <V>(
 ): Eviction<V> => {
   const { keys, values, oldest: slot, usedAt, evicted } = table;
   const gone = { value: values[slot]!, wasInUse: isInUse(values[slot]!) };
-  const usedBefore = gone.wasInUse ? remove(evicted, hashOf(key)) : undefined;
-  if (gone.wasInUse) put(evicted, hashOf(keys[slot]!), usedAt[slot]!, EVICTED_PER_ENTRY * sizeMax);
+  const usedBefore = gone.wasInUse ? remove(evicted, fnv1a(key)) : undefined;
+  if (gone.wasInUse) put(evicted, fnv1a(keys[slot]!), usedAt[slot]!, EVICTED_PER_ENTRY * sizeMax);
   touch(table, key, value, sizeMax);
   usedAt[slot] = table.uses;
   const isGuest = usedBefore !== undefined && usedBefore < usedAt[table.oldest]!;

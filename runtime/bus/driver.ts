@@ -1,6 +1,7 @@
 /**
  * The interface of the drivers behind the bus actor. The same contract tests run on each of them.
  */
+import { fnv1a } from '#proto/fnv.ts';
 import { BEGINNING } from './protocol.ts';
 import type { BusPosition, BusRecord } from './record.ts';
 
@@ -79,10 +80,5 @@ export const startsOf = (positions: readonly number[], partitions: number): read
 };
 
 /** The partition of a key, so that records of one key stay in order. FNV-1a, 32 bits. */
-export const partitionOf = (key: string, partitions: number): number => {
-  let hash = 0x811c9dc5;
-  for (let k = 0; k < key.length; k++) {
-    hash = Math.imul(hash ^ key.charCodeAt(k), 0x01000193);
-  }
-  return (hash >>> 0) % partitions;
-};
+export const partitionOf = (key: string, partitions: number): number =>
+  (fnv1a(key) >>> 0) % partitions;

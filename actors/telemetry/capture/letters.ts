@@ -1,4 +1,5 @@
 import { SPEECH } from '#proto/flow-batch.ts';
+import { fnv1a } from '#proto/fnv.ts';
 
 /** A cached Buffer over the memory that was read last. Creating a Buffer for each payload takes longer than reading it. */
 let whole: Buffer = Buffer.alloc(0);
@@ -27,11 +28,7 @@ export const webTextAt = (view: DataView, at: number, end: number, speech: numbe
 };
 
 /** The FNV-1a hash of the first `to` characters. It is never 0, which means that there is no hash. */
-export const hashOfLetters = (text: string, to = text.length): number => {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < to; i += 1) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
-  return hash >>> 0 || 1;
-};
+export const hashOfLetters = (text: string, to = text.length): number => fnv1a(text, to) >>> 0 || 1;
 
 /** The first four characters as a big-endian integer, for comparison with the start of a payload. */
 export const wordOf = (letters: string): number => Buffer.from(letters).readUInt32BE(0);
