@@ -45,7 +45,7 @@ import {
   newRegistry,
   restartIdleTime,
 } from './policies/registry.ts';
-import type { Commands, Fx, Self, State } from './state.ts';
+import { type Commands, type Fx, NO_CHANGES, type Self, type State } from './state.ts';
 
 export type { Batch, Commands, Self, State } from './state.ts';
 
@@ -133,8 +133,7 @@ const expire = (state: State, over: readonly Entry[], fx: Fx, atMs: number): voi
   }
   if (over.length > 0) {
     state.activeTotals = undefined;
-    const nothing = { apply: [], renewed: [], held: [], refused: [], admitted: [], positions: [] };
-    fx.io('enforce', { ...nothing, remove: over, sinceMs: atMs });
+    fx.io('enforce', { ...NO_CHANGES, remove: over, sinceMs: atMs });
   }
 };
 

@@ -55,6 +55,12 @@ export type Batch = {
   readonly sinceMs: number;
 };
 
+/** The lists of a batch that changes nothing. */
+export const NO_CHANGES: Omit<Batch, 'sinceMs'> = {
+  ...{ apply: [], remove: [], renewed: [], held: [] },
+  ...{ refused: [], admitted: [], positions: [] },
+};
+
 /** The result of engaging or releasing the brake. */
 export type BrakeAnswer = {
   readonly replyTo: MessagesOf<'brake'>['replyTo'];

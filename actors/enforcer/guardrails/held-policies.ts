@@ -11,7 +11,7 @@ import {
   viewOf,
 } from '../policies/registry.ts';
 import type { Refusal } from '../proof/verification.ts';
-import type { Batch, Fx, Self, State } from '../state.ts';
+import { type Batch, type Fx, NO_CHANGES, type Self, type State } from '../state.ts';
 import { type Admission, admissionOf } from './admission.ts';
 import { recordAdmission } from './admission-history.ts';
 import { type Cap, prohibitionOf } from './verdict.ts';
@@ -51,8 +51,7 @@ export const holdUnchecked = (state: State, fx: Fx, atMs: number): Batch | undef
     held.push(entry);
   }
   if (held.length === 0) return undefined;
-  const nothing = { apply: [], remove: [], renewed: [], admitted: [], positions: [] };
-  return { ...nothing, held, refused, sinceMs: atMs };
+  return { ...NO_CHANGES, held, refused, sinceMs: atMs };
 };
 
 /**
@@ -80,8 +79,7 @@ export const release = (state: State, entries: readonly Entry[], atMs: number): 
     apply.push(entry);
   }
   state.activeTotals = undefined;
-  const nothing = { remove: [], renewed: [], admitted: [], positions: [] };
-  return { ...nothing, apply, held, refused, sinceMs: atMs };
+  return { ...NO_CHANGES, apply, held, refused, sinceMs: atMs };
 };
 
 /** Releases the held policies that a person has approved. */

@@ -10,7 +10,7 @@ import { heldForHost } from '../guardrails/held-policies.ts';
 import type { HostNetwork } from '../guardrails/protected-addresses.ts';
 import { type Allowance, EARLIER_CHAIN, prohibitionOf } from '../guardrails/verdict.ts';
 import type { Refusal } from '../proof/verification.ts';
-import type { Batch, Fx, Self, State } from '../state.ts';
+import { type Batch, type Fx, NO_CHANGES, type Self, type State } from '../state.ts';
 import {
   allDesired,
   allHeld,
@@ -315,6 +315,5 @@ export const endProhibited = (
   }
   if (remove.length === 0) return undefined;
   state.activeTotals = undefined;
-  const nothing = { apply: [], renewed: [], held: [], admitted: [], positions: [] };
-  return { ...nothing, remove, refused, sinceMs: atMs };
+  return { ...NO_CHANGES, remove, refused, sinceMs: atMs };
 };

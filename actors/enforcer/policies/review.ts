@@ -8,7 +8,7 @@ import type { PolicyEffect } from '../backends/backend.ts';
 import { passesPerS } from '../guardrails/admission.ts';
 import { hold } from '../guardrails/held-policies.ts';
 import type { Refusal } from '../proof/verification.ts';
-import type { Fx, State } from '../state.ts';
+import { type Fx, NO_CHANGES, type State } from '../state.ts';
 import { type Entry, restartIdleTime } from './registry.ts';
 
 /** A policy that an operator has ordered or approved is never withdrawn here, because a person decided on it. */
@@ -79,9 +79,8 @@ export const reviewEffects = (
     } else if (isNews) counted.push(entry);
   }
   fx.gauge('known_client_packets', packets);
-  const nothing = { renewed: [], held: [], admitted: [], positions: [] };
   if (apply.length + remove.length > 0) {
-    fx.io('enforce', { ...nothing, apply, remove, refused, sinceMs: atMs });
+    fx.io('enforce', { ...NO_CHANGES, apply, remove, refused, sinceMs: atMs });
   }
   if (counted.length > 0) {
     fx.io('save', { entries: counted, acks: [], forgotten: [], positions: [], admitted: [] });
