@@ -181,10 +181,11 @@ const honourMissed = (
 export const judgeHeldForHost = (state: State, fx: Fx, atMs: number): void => {
   if (state.host.unseen !== undefined) return;
   const { entries } = state.registry;
+  const held = heldForHost(state.registry, atMs);
   // The limits have counted a policy that was applied before, and would now hold it because of itself.
-  const counted = heldForHost(state.registry, atMs).filter(({ appliedAtMs }) => appliedAtMs > 0);
+  const counted = held.filter(({ appliedAtMs }) => appliedAtMs > 0);
   if (counted.length > 0) fx.io('enforce', release(state, counted, atMs));
-  const waiting = heldForHost(state.registry, atMs);
+  const waiting = held.filter(({ appliedAtMs }) => appliedAtMs === 0);
   if (waiting.length === 0) return;
   for (const { id } of waiting) entries.delete(id);
   const verifications = waiting.map((entry) => ok({ ...entry, action: 'add' } as const));
