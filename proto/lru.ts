@@ -134,6 +134,13 @@ export const entriesOf = <K, V>({ keys, values, newer, oldest }: Lru<K, V>): [K,
   return entries;
 };
 
+/** The values, oldest first, for a search that may end early. The table must not change meanwhile. */
+export function* valuesOf<K, V>({ values, newer, oldest }: Lru<K, V>): Generator<V, void, void> {
+  for (let slot = oldest, left = values.length; left > 0; slot = newer[slot]!, left -= 1) {
+    yield values[slot]!;
+  }
+}
+
 /** `entries` come oldest first. */
 export const lruOf = <K, V>(entries: Iterable<readonly [K, V]>): Lru<K, V> => {
   const lru = newLru<K, V>();

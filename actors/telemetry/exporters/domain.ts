@@ -10,7 +10,7 @@ import {
   type Eviction,
   newCrowdedLru,
 } from '#proto/crowded-lru.ts';
-import { entriesOf, peek, sizeOf } from '#proto/lru.ts';
+import { peek, sizeOf, valuesOf } from '#proto/lru.ts';
 import { newScale, type Scale } from './scaled-counts.ts';
 import { newSequence, type Sequence } from './sequence.ts';
 import { newTemplates, type Template, type Templates } from './templates.ts';
@@ -187,8 +187,8 @@ export const keepUnread = (domains: Domains, domain: Domain, set: Unread): void 
   domain.unread.push(set);
   domains.unreadBytes += set.bytes.length;
   if (domain.unread.length > UNREAD_MAX) giveUpOldest(domains, domain);
-  if (domains.unreadBytes <= UNREAD_BYTES_MAX) return;
-  for (const [, one] of entriesOf(domains.byName)) {
+  for (const one of valuesOf(domains.byName)) {
+    if (domains.unreadBytes <= UNREAD_BYTES_MAX) return;
     while (one.unread.length > 0 && domains.unreadBytes > UNREAD_BYTES_MAX) {
       giveUpOldest(domains, one);
     }
