@@ -9,7 +9,7 @@ import { withDeadline } from '../thread/port.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
 import { closeActor, closedAfterCrash, markLeaving } from './stopping.ts';
-import { type Thread, whileAlive } from './threads.ts';
+import { whileAlive } from './threads.ts';
 
 export type ShutdownTimes = {
   readonly phases: readonly ShutdownPhase[];
@@ -137,8 +137,6 @@ export const shutDown = async (
   on.report({ kind: 'phase', phase: 'stop' });
   const untilMs = drainedMs + stopMs * (1 - RESERVE_PART);
   const endings: Promise<void>[] = [];
-  // If all actors of a thread have stopped while they drained, each of them finds it empty.
-  const terminations = new Map<Thread, Promise<boolean>>();
   for (const [waiting, member] of [...population.members.entries()].reverse()) {
     const mayMs = Math.max(1, shareOf(untilMs - performance.now(), waiting));
     if (member.state === 'running') {
@@ -154,9 +152,7 @@ export const shutDown = async (
     const thread = population.thread(member);
     const inside = thread === undefined ? [] : population.residents(thread.index);
     if (thread === undefined || inside.some((m) => m.state !== 'stopped')) continue;
-    const ended =
-      terminations.get(thread) ?? withDeadline(thread.terminate('asked'), THREAD_END_MS, 'ending');
-    terminations.set(thread, ended);
+    const ended = withDeadline(thread.terminate('asked'), THREAD_END_MS, 'ending');
     const told = (hasEnded: boolean): void => void (hasEnded || stuck.push(member.place.path));
     endings.push(ended.then(told, () => told(false)));
   }

@@ -224,6 +224,9 @@ export const spawnThread = (
     ended = resolve;
   });
   let isEnding = false;
+  // Each actor of a thread may ask for its end, and each call of `worker.terminate` adds a listener.
+  let termination: Promise<number> | undefined;
+  const end = (): Promise<number> => (termination ??= worker.terminate());
   const isNative = (): boolean => inNative(setup.custody, setup.thread);
   const thread: Thread = {
     index: setup.thread,
@@ -242,16 +245,14 @@ export const spawnThread = (
       if (text !== '') failure = { error: text, stack, reason: 'crash' };
       if (await seize(setup.custody, setup.thread, NATIVE_WAIT_MS)) {
         isEnding = true;
-        void worker.terminate();
+        void end();
         return await withDeadline(gone, GONE_MS, 'ending').then(
           () => true,
           () => false,
         );
       }
       // Should the call ever come back, the thread ends right after it.
-      void seize(setup.custody, setup.thread, Number.POSITIVE_INFINITY).then(() =>
-        worker.terminate(),
-      );
+      void seize(setup.custody, setup.thread, Number.POSITIVE_INFINITY).then(end);
       return false;
     },
   };
