@@ -83,5 +83,5 @@ test('an actor has a grant exactly if the whole tree would restart it alone', ()
       expect(granted(tree, history)).toEqual(runningIn(tree, history).filter(isAlone));
     },
   );
-  fc.assert(property, { numRuns: 300 });
+  fc.assert(property, { seed: SETTINGS.seed, numRuns: 300 });
 });
