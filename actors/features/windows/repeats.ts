@@ -105,6 +105,22 @@ export const isRepeating = (repeats: Repeats, second: number): boolean => {
   return Math.max(repeats.requests.length, repeats.connections.length) >= HABIT_LENGTH;
 };
 
+const BLOCK_BYTES_MIN = 4_096;
+const HEADER_BYTES_MAX = 1_024;
+/** TLS records and HTTP/2 frames add less than this share to a block. */
+const FRAMING_SHARE_MAX = 1 / 100;
+
+/** Whether a response has the size of a power of two and its headers. */
+const isBlock = (answerBytes: number): boolean => {
+  const block = 2 ** (31 - Math.clz32(answerBytes));
+  const extraMax = HEADER_BYTES_MAX + FRAMING_SHARE_MAX * block;
+  return block >= BLOCK_BYTES_MIN && answerBytes - block <= extraMax;
+};
+
+/** A program that reads a large file by range requests gets a different block each time, although all sizes are the same. */
+const lengthUnlessBlocks = ({ length, answerBytes }: Run): number =>
+  length > 0 && isBlock(answerBytes) ? 0 : length;
+
 /** How many of the `requestCount` requests since `fromSecond` were the same, in REPEATS_UNIT. */
 export const repeatsAmong = (
   repeats: Repeats,
@@ -112,6 +128,7 @@ export const repeatsAmong = (
   fromSecond: number,
 ): number => {
   if (repeats.second < fromSecond) return 0;
-  const longest = Math.max(repeats.requests.length, repeats.connections.length);
+  const { requests, connections } = repeats;
+  const longest = Math.max(lengthUnlessBlocks(requests), lengthUnlessBlocks(connections));
   return Math.floor(Math.min(requestCount, longest) / REPEATS_UNIT);
 };

@@ -43,6 +43,32 @@ const crowd = (name: string, service: Service): Trial =>
     return () => Promise.all(visitors.map((visitor) => visitor.succeed(words)));
   });
 
+type BlockReader = (url: string, blockBytes: number) => readonly string[];
+
+const nbdcopy: BlockReader = (url, blockBytes) => [
+  ...['nbdcopy', `--request-size=${blockBytes}`],
+  ...['--', '[', 'nbdkit', '-r', 'curl', url, 'sslverify=false', ']', 'null:'],
+];
+
+const qemu: BlockReader = (url, blockBytes) => {
+  const options = `driver=${url.split(':')[0]},url=${url},sslverify=off,readahead=0`;
+  return ['qemu-img', 'dd', '--image-opts', `if=${options}`, 'of=copy', `bs=${blockBytes}`];
+};
+
+/** An external client copies a disk image, with one range request for each block. */
+const readBlocks = (
+  name: string,
+  service: Service,
+  programs: readonly string[],
+  reader: BlockReader,
+): Trial =>
+  chore(`blocks-${name}`, programs, [service], (site) => {
+    const blockBytes = 2 ** site.rng.between(12, 16);
+    write(site, 'www/disk.img', Buffer.alloc(blockBytes * site.rng.between(2_500, 4_000), 'disk'));
+    const host = site.host('outside');
+    return () => host.succeed(reader(`${originOf(service)}/disk.img`, blockBytes));
+  });
+
 export const BURST_TRIALS: readonly Trial[] = [
   fetchAll('kept-alive', http, 1_500),
   fetchAll('kept-alive-tls', https, 1_500),
@@ -52,4 +78,8 @@ export const BURST_TRIALS: readonly Trial[] = [
   fetchAll('reconnects-tls', https, 500, ...NO_KEEP_ALIVE),
   crowd('crowd', http),
   crowd('crowd-tls', https),
+  readBlocks('nbd', http, ['nbdcopy', 'nbdkit'], nbdcopy),
+  readBlocks('nbd-tls', https, ['nbdcopy', 'nbdkit'], nbdcopy),
+  readBlocks('qemu', http, ['qemu-img'], qemu),
+  readBlocks('qemu-tls', https, ['qemu-img'], qemu),
 ];
