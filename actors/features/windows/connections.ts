@@ -3,7 +3,7 @@
  * An evicted handshake is never completed, so the counts of handshakes are lower bounds.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { type Connections, E, ENTRY_WORDS, STATE } from './conversation.ts';
+import { type Connections, E, ENTRY_WORDS, LOW_HALF, STATE } from './conversation.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
 import { isBeforeLogin, LOGIN, SMALL_BYTES } from './ssh-logins.ts';
@@ -206,7 +206,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
     turn.initiatorBytes = table.words[at + E.bytes]!;
     turn.answerBytes = table.words[at + E.answerBytes]!;
     turn.lastAnswerBytes = table.words[at + E.answered]!;
-    turn.helloBytes = table.words[at + E.hello]!;
+    turn.helloBytes = table.words[at + E.hello]! & LOW_HALF;
     turn.speech = table.words[at + E.speech]!;
     turn.gotIn = table.words[at + E.smallest]! <= LOGIN.possible;
     turn.isLoginSeen = table.words[at + E.smallest] === LOGIN.seen;

@@ -81,10 +81,14 @@ export const E = {
   answerNext: 13,
   /** Hash of the user name and password in the newest request; 0 = none. */
   login: 14,
-  /** Over TLS, the length of the initiator's first segment. */
+  /** Over TLS, the length of the initiator's first segment, in the low half of the word. */
   hello: 15,
+  /** The bytes that have followed the first segment of the newest request, in the high half. They wrap around. */
+  continued: 15,
 } as const;
 export const ENTRY_WORDS = 16;
+export const HALF_BITS = 16;
+export const LOW_HALF = 0xffff;
 export const REFUSALS_MAX = 255;
 
 export type Connections = {

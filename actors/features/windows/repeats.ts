@@ -70,7 +70,7 @@ export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   if (!turn.isProven || !isWeb(turn)) return;
   age(repeats, p.second);
   const { requests } = repeats;
-  if (turn.asked) extend(requests, p.payloadBytes, turn.readBytes);
+  if (turn.asked) extend(requests, p.payloadBytes + turn.continuedBytes, turn.readBytes);
   if (!turn.closed) return;
   if (endsInRun(requests, turn)) extend(requests, requests.asked, turn.lastAnswerBytes);
   const slackBytes = turn.helloBytes > 0 ? SIGNATURE_SLACK_BYTES : 0;

@@ -1,7 +1,7 @@
 /** Updates a known TCP conversation with its next segment. */
 import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
-import { type Connections, E, REFUSALS_MAX, STATE } from './conversation.ts';
+import { type Connections, E, HALF_BITS, LOW_HALF, REFUSALS_MAX, STATE } from './conversation.ts';
 import type { Segment } from './segment.ts';
 import { heedAnswer, heedGap } from './ssh-logins.ts';
 import { heedWait } from './stalls.ts';
@@ -204,6 +204,13 @@ const isRefusal = (
     ? isTurn && answerBytes <= DENIED_BYTES_MAX
     : p.speech === SPEECH.refusal && (p.payloadBytes > PROXY_BYTES || isOfProxy);
 
+/** The first segment of a large request is full, whatever follows it. The rest is known when the next request begins. */
+const measureRequest = ({ turn, words }: Connections, at: number, p: Segment): void => {
+  const word = words[at + E.continued]!;
+  if (turn.asked) turn.continuedBytes = word >>> HALF_BITS;
+  words[at + E.continued] = turn.asked ? word & LOW_HALF : word + (p.payloadBytes << HALF_BITS);
+};
+
 /** Follows the payload of both sides, to find requests and refused logins. */
 const listen = (table: Connections, at: number, p: Segment): void => {
   if (p.payloadBytes === 0) return;
@@ -216,8 +223,9 @@ const listen = (table: Connections, at: number, p: Segment): void => {
     turn.asked = turn.readBytes > 0 || table.words[at + E.bytes]! === 0;
     table.words[at + E.answered] = 0;
     if (p.speech === SPEECH.secret && table.words[at + E.bytes]! === 0) {
-      table.words[at + E.hello] = p.payloadBytes;
+      table.words[at + E.hello] = Math.min(LOW_HALF, p.payloadBytes);
     }
+    measureRequest(table, at, p);
     if (p.speech === SPEECH.webRequest) {
       if ((p.webMarks & PACKET_MARK.parts) !== 0) turn.stalled = true;
       if ((p.webMarks & PACKET_MARK.passedOn) !== 0) turn.pages = -1;

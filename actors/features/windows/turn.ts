@@ -38,6 +38,8 @@ export type Turn = {
   asked: boolean;
   /** The size of the response that preceded this request. */
   readBytes: number;
+  /** The size of the previous request without its first segment, modulo 65,536. */
+  continuedBytes: number;
   /** The initiator makes the responder wait, for the first time in this conversation. */
   stalled: boolean;
   /** A suspected stall has ended at once: it was a ping, the end of a request, or a briefly full window. */
@@ -103,6 +105,7 @@ export const newTurn = (): Turn => ({
   isOvertaken: false,
   asked: false,
   readBytes: 0,
+  continuedBytes: 0,
   stalled: false,
   resumed: false,
   abandoned: 0,
@@ -136,6 +139,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
+  turn.continuedBytes = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };
 

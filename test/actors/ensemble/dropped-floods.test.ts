@@ -117,7 +117,13 @@ test.each<[string, string, (scene: Scene) => void]>([
   ],
   ['a partner who brings events', 'rate_limit', asking(STRANGER, (k) => [300 + (k % 7), 90], 500)],
   [
-    'the same after many checks',
+    'the same in batches of several segments',
+    'rate_limit',
+    asking(STRANGER, (k) => [3_000 + (k % 7), 90], 500),
+  ],
+  ['a flood of one such batch', 'drop', asking(STRANGER, () => [3_000, 90], 500)],
+  [
+    'small events after many checks',
     'rate_limit',
     afterChecks(asking(STRANGER, (k) => [300 + (k % 7), 90], 500)),
   ],

@@ -69,6 +69,19 @@ const readBlocks = (
     return () => host.succeed(reader(`${originOf(service)}/disk.img`, blockBytes));
   });
 
+/** An external client posts batches of events. Each is larger than a segment and has its own size, but the responses are all the same. */
+const postEvents = (name: string, service: Service): Trial =>
+  chore(`events-${name}`, ['curl'], [service], (site) => {
+    const posts = Array.from({ length: site.rng.between(3_000, 5_000) }, () => {
+      const body = 'e'.repeat(site.rng.between(2_000, 9_000));
+      const options = [`url=${originOf(service)}/events`, `data=${body}`, 'insecure', 'fail'];
+      return options.join('\n');
+    });
+    write(site, 'posts', posts.join('\nnext\n'));
+    const host = site.host('outside');
+    return () => host.succeed(['curl', '-qsS', '-K', 'posts']);
+  });
+
 export const BURST_TRIALS: readonly Trial[] = [
   fetchAll('kept-alive', http, 1_500),
   fetchAll('kept-alive-tls', https, 1_500),
@@ -82,4 +95,6 @@ export const BURST_TRIALS: readonly Trial[] = [
   readBlocks('nbd-tls', https, ['nbdcopy', 'nbdkit'], nbdcopy),
   readBlocks('qemu', http, ['qemu-img'], qemu),
   readBlocks('qemu-tls', https, ['qemu-img'], qemu),
+  postEvents('plain', http),
+  postEvents('tls', https),
 ];

@@ -98,6 +98,7 @@ const nginx = (usual: number, isSecret: boolean): Service => ({
       ),
       `server { listen ${SERVER}:${port} ${isSecret ? 'ssl' : ''}; root ${site.folder}/www;`,
       `ssl_certificate ${keystore}; ssl_certificate_key ${keystore};`,
+      'location /events { return 204; }',
       `location /private { auth_basic site; auth_basic_user_file ${users}; } } }`,
     );
     return ['nginx', '-e', 'stderr', '-c', file];
