@@ -1,4 +1,4 @@
-/** Addresses that the Internet does not route: those of the local network, or of another one behind the same NAT. */
+/** Which addresses are internal: those that the Internet does not route, and public ones at the site of their peer. */
 import type { Address } from './ip.ts';
 
 const V4_MAPPED = 0xffff;
@@ -32,3 +32,15 @@ export const isPrivate = (address: Address): boolean =>
     address[12]!,
     address[13]!,
   );
+
+/** Whether two addresses are in the same IPv4 /16 or IPv6 /48, which is about what one site has. */
+export const haveOnePrefix = (view: DataView, a: number, b: number): boolean => {
+  const first = view.getUint32(a);
+  if (first !== view.getUint32(b) || view.getUint16(a + 4) !== view.getUint16(b + 4)) return false;
+  // Bytes 10 to 13 are the mark of a mapped IPv4 address and its first two octets.
+  return first !== 0 || view.getUint32(a + 10) === view.getUint32(b + 10);
+};
+
+/** Whether the address at `at` is internal to its peer. Networks with IPv6 or much IPv4 space have no private addresses. */
+export const isInternalAt = (view: DataView, at: number, peerAt: number): boolean =>
+  isPrivateAt(view, at) || haveOnePrefix(view, at, peerAt);

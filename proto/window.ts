@@ -1,5 +1,6 @@
 /** The record of a window, as features hands it to the engines (flow-batch.ts). */
 import { type Address, type Cidr, isV4, masked } from './ip.ts';
+import { isInternalAt } from './private-networks.ts';
 import { layoutOf } from './record-layout.ts';
 
 export const WINDOW_SIDES = ['source', 'destination', 'network'] as const;
@@ -172,6 +173,18 @@ export const windowSide = (view: DataView, row: number): (typeof WINDOW_SIDES)[n
 
 export const repeatedRequests = (view: DataView, row: number): number =>
   REPEATS_UNIT * WINDOW.get.repeats(view, row);
+
+/** Whether the window's address is private, or at the site of its busiest peer. */
+export const isInternal = (view: DataView, row: number): boolean => {
+  const at = row * WINDOW.size;
+  return isInternalAt(view, at + WINDOW.offset.address, at + WINDOW.offset.topPeer);
+};
+
+/** The same for that peer. */
+export const isPeerInternal = (view: DataView, row: number): boolean => {
+  const at = row * WINDOW.size;
+  return isInternalAt(view, at + WINDOW.offset.topPeer, at + WINDOW.offset.address);
+};
 
 /** If this many hosts answer a source, it has legitimate traffic besides any attack. */
 const SERVED_BY_MIN = 10;

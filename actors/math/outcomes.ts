@@ -4,8 +4,8 @@
  * So the engine can score from the first minute on, even for hosts that it has never seen.
  */
 import { repeatedRequests, WINDOW } from '#proto/flow-batch.ts';
-import { isPrivate } from '#proto/private-networks.ts';
 import type { Threat } from '#proto/threats.ts';
+import { isInternal } from '#proto/window.ts';
 
 export type Outcome = {
   readonly threat: Threat;
@@ -30,7 +30,7 @@ const ONE_PEER_SHARE = 0.8;
 const isLoneStranger = (view: DataView, row: number): boolean =>
   get.clientKinds(view, row) <= 1 &&
   get.topPeerShare(view, row) >= ONE_PEER_SHARE &&
-  !isPrivate(WINDOW.address.address(view, row));
+  !isInternal(view, row);
 
 /** Returns the outcomes that reach their limits in a source window of 10 s. */
 export const outcomesOf = (view: DataView, row: number): readonly Outcome[] => {

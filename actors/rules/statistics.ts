@@ -11,7 +11,6 @@ import {
   WINDOW,
 } from '#proto/flow-batch.ts';
 import { INTRUSIONS, type Intrusion, intrusionsOf } from '#proto/intrusions.ts';
-import { isPrivate } from '#proto/private-networks.ts';
 import { GREETING_PORTS, LINE_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 import {
   asked,
@@ -24,6 +23,7 @@ import {
   unasked,
 } from '#proto/unsolicited.ts';
 import type { WindowStatistic } from '#proto/window.ts';
+import { isInternal, isPeerInternal } from '#proto/window.ts';
 
 /** `vectors` holds the feature vectors of the whole batch. */
 export type FlowStatistic = (view: DataView, row: number, vectors: Float32Array) => number;
@@ -57,7 +57,7 @@ const isLoop: WindowStatistic = (view, row) =>
   Number(
     get.fin(view, row) >= LOOP_SHARE_MIN * get.handshakes(view, row) &&
       get.topPeerShare(view, row) >= LOOP_SHARE_MIN &&
-      isPrivate(WINDOW.address.topPeer(view, row)),
+      isPeerInternal(view, row),
   );
 
 /** A SYN, the last ACK of the handshake, and the ACK of a greeting. */
@@ -120,9 +120,8 @@ const arpMessages: WindowStatistic = (view, row) => {
   return isBroadcast(view, row) === 1 ? get.packets(view, row) - ofIp : 0;
 };
 
-/** 1 for a private address, which belongs to an internal user, a proxy or a NAT. */
-const isInside: WindowStatistic = (view, row) =>
-  isPrivate(WINDOW.address.address(view, row)) ? 1 : 0;
+/** 1 for an internal address, which belongs to a user, a proxy or a NAT. */
+const isInside: WindowStatistic = (view, row) => Number(isInternal(view, row));
 
 /** Requests that can only be exploit attempts. */
 const EXPLOITS = ['lookups', 'commands', 'traversals', 'queries', 'scripts', 'programs'] as const;
@@ -143,7 +142,7 @@ const intruded: { readonly [name: string]: WindowStatistic } = {
 
 const PROBES_MIN = 7;
 
-/** 1 if the source needs more requests to count as a flood: its address is private or shared, or it is probing for exploits. */
+/** 1 if the source needs more requests to count as a flood: its address is internal or shared, or it is probing for exploits. */
 const mayAskMore: WindowStatistic = (view, row) => {
   const isOfMany = isInside(view, row) === 1 || get.clientKinds(view, row) > 1;
   return isOfMany || intruded.exploitSigns!(view, row) >= PROBES_MIN ? 1 : 0;

@@ -3,7 +3,7 @@
  * unanswered packets from a known peer count less than those from a stranger. They still count, because an attacker can become a
  * known peer.
  */
-import { isPrivateAt } from '#proto/private-networks.ts';
+import { haveOnePrefix, isPrivateAt } from '#proto/private-networks.ts';
 import { pairOfEquals } from './sketch.ts';
 
 /** Each set holds four pairs and evicts the oldest, so a single collision never loses a recent pair. */
@@ -25,17 +25,9 @@ const REPORTED_WEIGHT = 1 / 1024;
 /** The weight of a SYN to a service that has answered this client before and is now down. */
 export const RETRY_WEIGHT = 1 / 64;
 
-const V4_MAPPED = 0xffff;
-
 /** Whether two addresses belong to one site: both are private, or in the same IPv4 /16 or IPv6 /48. */
-export const isOneHouse = (view: DataView, a: number, b: number): boolean => {
-  if (isPrivateAt(view, a) && isPrivateAt(view, b)) return true;
-  if (view.getUint32(a) !== view.getUint32(b) || view.getUint16(a + 4) !== view.getUint16(b + 4)) {
-    return false;
-  }
-  const isV4 = view.getUint32(a) === 0 && view.getUint16(a + 10) === V4_MAPPED;
-  return !isV4 || view.getUint16(a + 12) === view.getUint16(b + 12);
-};
+export const isOneHouse = (view: DataView, a: number, b: number): boolean =>
+  (isPrivateAt(view, a) && isPrivateAt(view, b)) || haveOnePrefix(view, a, b);
 
 /** The weight of a datagram to a collector. The sender's address is at `from`, and the collector's at `to`. */
 export const collectedWeight = (view: DataView, from: number, to: number): number =>

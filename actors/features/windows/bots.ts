@@ -3,7 +3,7 @@
  * as a whole, and at a busy server its visitors dilute that. So the same question is asked of each client: has it done hardly anything
  * else in the last ten seconds, or repeated one request?
  */
-import { isPrivate } from '#proto/private-networks.ts';
+import { isInternalAt } from '#proto/private-networks.ts';
 import { C, FINE, FINE_BUCKETS, plus, sumOf } from './counters.ts';
 import type { Host } from './host.ts';
 import { isRepeating } from './repeats.ts';
@@ -39,8 +39,7 @@ const judge = (client: Host, second: number): void => {
   client.botSecond = second;
   client.botPagesLeft = allowed(asksOnlyForPages(client, second));
   client.botConnectionsLeft = allowed(saysNothing(client, second));
-  // Private addresses are exempt, because internal programs repeat their requests all day.
-  client.isRepeater = isRepeating(client.repeats, second) && isAlone && !isPrivate(client.address);
+  client.isRepeater = isRepeating(client.repeats, second) && isAlone;
 };
 
 /** A server's baseline of repeated requests covers about five minutes. The rate at the node's start is taken as the baseline. */
@@ -65,15 +64,19 @@ export const isSurge = (server: Host, count: number, spanS: number): boolean =>
 /** Adds a request or a completed handshake to the window of its server, if its client is a bot. */
 export const countBot = (
   { segment, firstSecond }: { readonly segment: Segment; readonly firstSecond: number },
+  view: DataView,
   client: Host,
   server: Host,
   turn: Turn,
 ): void => {
-  const { second, payloadBytes } = segment;
+  const { second, payloadBytes, sourceAt, destinationAt } = segment;
   const asks = isRequest(turn, payloadBytes);
   if (!asks && !turn.completed) return;
   if (second > client.botSecond) judge(client, second);
-  if (asks && client.isRepeater) countRepeat(server, second, firstSecond);
+  // Internal programs repeat their requests all day.
+  if (asks && client.isRepeater && !isInternalAt(view, sourceAt, destinationAt)) {
+    countRepeat(server, second, firstSecond);
+  }
   if (asks && client.botPagesLeft > 0) {
     client.botPagesLeft -= 1;
     plus(server, C.botPages);

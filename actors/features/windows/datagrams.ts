@@ -3,7 +3,7 @@
  * busy DNS server has hundreds of queries outstanding at any moment.
  */
 import { UNNUMBERED_STREAM } from '#proto/flow-batch.ts';
-import { isPrivateAt } from '#proto/private-networks.ts';
+import { isInternalAt } from '#proto/private-networks.ts';
 import {
   ACQUAINTED_WEIGHT,
   CALLED_WEIGHT,
@@ -104,16 +104,18 @@ export const isAmplified = (
   turn: Turn,
   isUnusual: boolean,
 ): boolean => {
-  const { sourcePort, payloadBytes, destinationAt } = windows.segment;
+  const { sourcePort, payloadBytes, sourceAt, destinationAt } = windows.segment;
   if (turn.fromInitiator) return false;
   const asked = windows.connections.words[turn.at + E.bytes]!;
   if (sourcePort === DNS) {
-    return isUnusual && isPacked(payloadBytes, asked) && !isPrivateAt(view, destinationAt);
+    return (
+      isUnusual && isPacked(payloadBytes, asked) && !isInternalAt(view, destinationAt, sourceAt)
+    );
   }
   if (!AMPLIFIERS.has(sourcePort)) return false;
   const isLarge = payloadBytes >= windows.settings.reflectedPayloadBytesMin;
   if (!isLarge || payloadBytes < GROWN_TIMES * asked) return false;
-  return !isPrivateAt(view, destinationAt);
+  return !isInternalAt(view, destinationAt, sourceAt);
 };
 
 /**
@@ -133,7 +135,7 @@ export const takeBackReflection = (
   if (answerBytes < settings.reflectedPayloadBytesMin) return;
   // In the usual order, `isAmplified` would have counted this response.
   const isLarge = isUnusual && isPacked(answerBytes, segment.payloadBytes);
-  if (isLarge && !isPrivateAt(view, segment.sourceAt)) return;
+  if (isLarge && !isInternalAt(view, segment.sourceAt, segment.destinationAt)) return;
   const weight = silenceWeight(border, segment, view);
   const ipBytes = answerBytes + segment.ipBytes - segment.payloadBytes;
   for (const host of hosts) {

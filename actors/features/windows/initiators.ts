@@ -4,7 +4,7 @@
  */
 import { CONTEXT } from '#proto/context.ts';
 import { FLOW, isServedByMany, WINDOW } from '#proto/flow-batch.ts';
-import { isPrivate } from '#proto/private-networks.ts';
+import { isInternal } from '#proto/window.ts';
 import { isBystander, isSpared } from './bystanders.ts';
 import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
@@ -48,12 +48,12 @@ const FAILED_PER_OPEN_MAX = 4;
 const FAILED_PORTS_MAX = 300;
 
 /** Whether this may be the first round of an internal health checker, which finds many more open ports than a scanner does. */
-const mayBeFirstChecks = ({ address }: Host, view: DataView, row: number): boolean => {
+const mayBeFirstChecks = (view: DataView, row: number): boolean => {
   const { probes, distinctPorts, failedPorts, failedPairs } = WINDOW.get;
   const failed = failedPairs(view, row);
   const open = Math.min(probes(view, row), distinctPorts(view, row) - failedPorts(view, row));
   if (open < OPEN_PORTS_MIN || failed > FAILED_PORTS_MAX) return false;
-  return FAILED_PER_OPEN_MAX * open >= failed && isPrivate(address);
+  return FAILED_PER_OPEN_MAX * open >= failed && isInternal(view, row);
 };
 
 /** Completed probes prove a scanner's address. A health checker makes them all day, so its failed attempts may be spoofed. */
@@ -65,7 +65,7 @@ const hasUnprovenFailures = (
 ): boolean => {
   if (WINDOW.get.failedPairs(view, row) === 0) return false;
   const isChecker = source.checkerSecond > 0 && second - source.checkerSecond <= CHECKER_FOR_S;
-  return isChecker || mayBeFirstChecks(source, view, row);
+  return isChecker || mayBeFirstChecks(view, row);
 };
 
 const describeSource = (source: Host, second: number, view: DataView, row: number): void => {

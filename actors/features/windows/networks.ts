@@ -4,9 +4,9 @@
  */
 import { hex } from '#proto/bytes.ts';
 import { remembering } from '#proto/known-addresses.ts';
-import { isPrivateAt } from '#proto/private-networks.ts';
 import { halfOpen, isFlood, unasked } from '#proto/unsolicited.ts';
 import {
+  isPeerInternal,
   NETWORK_SPAN_MS,
   networkOf,
   WINDOW,
@@ -14,7 +14,6 @@ import {
   type WindowStatistic,
   windowSide,
 } from '#proto/window.ts';
-import { isOneHouse } from './acquaintances.ts';
 
 const { get, set, address, size, offset } = WINDOW;
 
@@ -32,10 +31,7 @@ const isListening = (view: DataView, row: number): boolean =>
   Math.max(get.distinctPeers(view, row), get.flows(view, row)) <= STREAMS_MAX;
 
 /** The members of a cluster probe each other all the time, and keep doing so when some of them are down. */
-const isFromOutside = (view: DataView, row: number): boolean => {
-  const peerAt = row * size + offset.topPeer;
-  return !isPrivateAt(view, peerAt) && !isOneHouse(view, peerAt, row * size + offset.address);
-};
+const isFromOutside = (view: DataView, row: number): boolean => !isPeerInternal(view, row);
 
 const isFlooded = (view: DataView, row: number): boolean =>
   get.spanMs(view, row) === NETWORK_SPAN_MS &&

@@ -84,6 +84,6 @@ export const observeExchange = (windows: Windows, columns: DataView, row: number
     count(windows, client, columns, p.destinationAt, p.destinationHash);
   }
   if (server === undefined) return;
-  if (client !== undefined) countBot(windows, client, server, connections.turn);
+  if (client !== undefined) countBot(windows, columns, client, server, connections.turn);
   count(windows, server, columns, p.sourceAt, p.sourceHash);
 };

@@ -233,7 +233,7 @@ export const observeFlow = (
   if (target === undefined) return;
   countPartial(windows, columns, row, target);
   count(windows, target, facts, verdict);
-  if (beginner !== undefined) countBot(windows, beginner, target, turn);
+  if (beginner !== undefined) countBot(windows, columns, beginner, target, turn);
   countPeer(target, columns, p.sourceAt, p.sourceHash, p.second);
   if (facts.isExported) weighFlood(target, p, Math.max(verdict.unasked, facts.syn));
   burst(windows, target);

@@ -202,7 +202,7 @@ const countParties = (
   if (target === undefined) return;
   if (hasNews) countTurn(windows, target, turn, port);
   if (turn.completed) noteVisit(target, port, p.second);
-  if (hasNews && beginner !== undefined) countBot(windows, beginner, target, turn);
+  if (hasNews && beginner !== undefined) countBot(windows, view, beginner, target, turn);
   if (ahead) {
     countPeer(windows, target, view, p.sourceAt, p.sourceHash);
     // A storm of ARP has a rule of its own, whose limit a large network may have to raise.

@@ -4,8 +4,8 @@
  * succeed with more hosts on that port than they fail with.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { isPrivateAt } from '#proto/private-networks.ts';
-import { type Acquaintances, acquaint, areAcquainted } from './acquaintances.ts';
+import { isInternalAt } from '#proto/private-networks.ts';
+import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { hashOfPort, type Segment } from './segment.ts';
 import { mix, pair, pairOfEquals } from './sketch.ts';
 import type { Turn } from './turn.ts';
@@ -113,8 +113,7 @@ export const noteFleet = (
   view: DataView,
   turn: Turn,
 ): void => {
-  if (!isUse(p, turn) || !isPrivateAt(view, p.sourceAt) || !isPrivateAt(view, p.destinationAt))
-    return;
+  if (!isUse(p, turn) || !isOneHouse(view, p.sourceAt, p.destinationAt)) return;
   const client = turn.fromInitiator ? p.sourceHash : p.destinationHash;
   const portHash = hashOfPort(p.protocol, turn.fromInitiator ? p.destinationPort : p.sourcePort);
   const [ends, member] = [pairOfEquals(p.sourceHash, p.destinationHash), portHash ^ IN_FLEET];
@@ -143,7 +142,7 @@ const isOfFleet = (words: Uint32Array, p: Segment, view: DataView): boolean => {
   const print = fleetOf(p.sourceHash, hashOfPort(p.protocol, p.destinationPort));
   const at = placeOf(words, print);
   if (!isCurrent(words, at, print, p.second) || words[at + E.rounds] === 0) return false;
-  if (!isPrivateAt(view, p.destinationAt)) return false;
+  if (!isOneHouse(view, p.sourceAt, p.destinationAt)) return false;
   words[at + E.rounds] = words[at + E.rounds]! - 1;
   return true;
 };
@@ -162,8 +161,8 @@ const noteSuccess = (
 };
 
 /**
- * Counts an attempt, and returns whether the current packet or flow opens or fails a routine attempt of its client. Only private
- * addresses have routines, because an external host that keeps scanning must stay blocked.
+ * Counts an attempt, and returns whether the current packet or flow opens or fails a routine attempt of its client. Only internal
+ * hosts have routines, because an external host that keeps scanning must stay blocked.
  */
 export const followRoutine = (known: Known, view: DataView, turn: Turn): boolean => {
   const { services, segment: p } = known;
@@ -172,7 +171,8 @@ export const followRoutine = (known: Known, view: DataView, turn: Turn): boolean
   if (turn.completed || (turn.answered && p.protocol !== TCP)) noteSuccess(known, ahead);
   const isOpening = turn.attempt || turn.refused || turn.withdrawn;
   if (!isOpening && (p.tcpFlags & TCP_FLAG.syn) === 0) return false;
-  if (!isPrivateAt(view, ahead ? p.sourceAt : p.destinationAt)) return false;
+  const clientAt = ahead ? p.sourceAt : p.destinationAt;
+  if (!isInternalAt(view, clientAt, ahead ? p.destinationAt : p.sourceAt)) return false;
   const ends = endsOf(p, ahead);
   const portHash = portHashOf(p, ahead);
   // Most attempts go to a service that has answered before, where failures are exempt anyway. Only half-open checks matter there.

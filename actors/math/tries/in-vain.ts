@@ -6,7 +6,7 @@
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import { pairDigitsAt } from '#proto/known-addresses.ts';
 import { holds } from '#proto/lru.ts';
-import { isPrivateAt } from '#proto/private-networks.ts';
+import { isInternalAt } from '#proto/private-networks.ts';
 import { isAttempt } from '../habits/attempts.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
@@ -70,7 +70,7 @@ export const tryPort = (
   if (isServed || asked.failed.length < 2) return undefined;
   settleAt(pairs, key);
   // An internal monitor keeps trying the same dead ports, which tells it nothing new.
-  const isInside = isPrivateAt(view, row * size + offset.source);
+  const isInside = isInternalAt(view, row * size + offset.source, row * size + offset.destination);
   if (isInside && !isNew) return undefined;
   // A port that also accepted a connection does not count, because its service was only down for a while.
   const failed = asked.failed.filter(

@@ -5,7 +5,7 @@
 
 import { WINDOW } from '#proto/flow-batch.ts';
 import { type Lru, peek } from '#proto/lru.ts';
-import { isPrivateAt } from '#proto/private-networks.ts';
+import { isPeerInternal } from '#proto/window.ts';
 import type { Contact } from '../habits/contact.ts';
 import { addRefusals, type Refusals } from './refusals.ts';
 
@@ -29,7 +29,7 @@ export const callLogin = (refused: Refused, { source, target, toPort, endedS }: 
   if (besieged.callers.size < CALLERS_KEPT) besieged.callers.add(source);
 };
 
-const { get, size, offset } = WINDOW;
+const { get } = WINDOW;
 
 export type Herd = { readonly logins: number; readonly callers: number };
 
@@ -51,5 +51,5 @@ export const besiege = (
   if (logins < HERD_LOGINS || callers < HERD_MIN) return undefined;
   if (logins < REFUSED_SHARE_MIN * besieged.sessions) return undefined;
   // If the busiest client is internal, it is left to the detectors that name a single source.
-  return isPrivateAt(view, row * size + offset.topPeer) ? undefined : { logins, callers };
+  return isPeerInternal(view, row) ? undefined : { logins, callers };
 };

@@ -61,7 +61,15 @@ test.each([
   expect(await reportedFor(make, toldBy)).toBeLessThan(180);
 });
 
-test('nor is it reported each hour as a slow scan of low ports', async () => {
+test('so is one at a site with public addresses', async () => {
+  const client = address('130.60.1.5');
+  const make = rounds({ ...HALF_AN_HOUR, forS: 400 }, (scene, k, atUs) =>
+    probe(scene, { client, server: address(`130.60.2.${k + 1}`), port: 9_100, atUs }, 'refused'),
+  );
+  expect(await reportedFor(make)).toBeLessThan(180);
+});
+
+test('a monitor is not reported each hour as a slow scan of low ports', async () => {
   const make = rounds({ targets: 20, everyS: 300, forS: 9_000 }, (scene, k, atUs) =>
     probe(scene, { client: MONITOR, server: server(10), port: 8_000 + k, atUs }, 'refused'),
   );
