@@ -44,7 +44,7 @@ export const holdUnchecked = (state: State, fx: Fx, atMs: number): Batch | undef
   const held: Entry[] = [];
   const refused: Refusal[] = [];
   for (const entry of allDesired(state.registry, atMs)) {
-    if (entry.reason !== 'noop') continue;
+    if (entry.reason !== 'noop' && entry.failedWithNoop !== true) continue;
     const why = prohibitionOf(entry, state.agentRules!, state.host, []);
     if (why?.code !== HOST_UNSEEN) continue;
     refused.push(hold(state, entry, why, fx));

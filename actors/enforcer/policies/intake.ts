@@ -182,10 +182,11 @@ export const judgeHeldForHost = (state: State, fx: Fx, atMs: number): void => {
   if (state.host.unseen !== undefined) return;
   const { entries } = state.registry;
   const held = heldForHost(state.registry, atMs);
-  // The limits have counted a policy that was applied before, and would now hold it because of itself.
-  const counted = held.filter(({ appliedAtMs }) => appliedAtMs > 0);
+  // The limits have counted a policy that was admitted before, and would now hold it because of itself.
+  const isCounted = (entry: Entry) => entry.appliedAtMs > 0 || entry.failedWithNoop === true;
+  const counted = held.filter(isCounted);
   if (counted.length > 0) fx.io('enforce', release(state, counted, atMs));
-  const waiting = held.filter(({ appliedAtMs }) => appliedAtMs === 0);
+  const waiting = held.filter((entry) => !isCounted(entry));
   if (waiting.length === 0) return;
   for (const { id } of waiting) entries.delete(id);
   const verifications = waiting.map((entry) => ok({ ...entry, action: 'add' } as const));

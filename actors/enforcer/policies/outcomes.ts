@@ -53,6 +53,8 @@ const recordOutcome = (
 ): UnsignedAck => {
   const signer = state.signer!;
   entry.reason = outcome.reason;
+  if (!outcome.ok && state.config.backend === 'noop') entry.failedWithNoop = true;
+  else delete entry.failedWithNoop;
   if (outcome.ok) {
     // A limit that is released or resumed already has the status `applied`, and is not counted again.
     if (entry.status !== 'applied') {

@@ -29,6 +29,8 @@ export type Entry = CommittedPolicy & {
   reason: string;
   /** The code of its last failure. An earlier release stored none. */
   failedWith?: string;
+  /** It failed last with the backend noop, as under the brake, so its `reason` does not show that no host was surveyed for it. */
+  failedWithNoop?: true;
   appliedAtMs: number;
   endedAtMs: number;
   /** How often it has come into force or out of it again since it was first acknowledged. */

@@ -121,6 +121,14 @@ test('a policy from a run with noop is not counted against the limits a second t
   expect(agent.acks()).toEqual(['applied', 'failed host-unseen', 'applied', 'applied']);
 });
 
+test('a policy from a run with noop under the brake waits for the host too, and is counted once', async () => {
+  const agent = await begin({ killSwitch: true, perMinuteMax: 1 });
+  await agent.receive(updateOf(policy));
+  await reopenUnseen(agent);
+  await look(agent, NO_HOST);
+  expect(agent.acks()).toEqual(['failed kill-switch', 'failed host-unseen', 'failed kill-switch']);
+});
+
 test('a policy that a firewall has enforced stays over a restart that does not see the host', async () => {
   const agent = await begin();
   await agent.receive(updateOf(policy));
