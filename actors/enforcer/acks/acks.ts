@@ -33,6 +33,8 @@ type AckContent = {
   readonly anomaly: string;
   /** See Entry. */
   readonly turn: number;
+  /** See Refusal. */
+  readonly occasion?: string | undefined;
 };
 
 const MS_PER_S = 1000;
@@ -41,8 +43,8 @@ const HASH_BYTES = 32;
 
 const draftOf = (said: AckContent, signer: Signer, atMs: number): UnsignedAck => {
   const { pair, instance, crypto } = signer;
-  const { policyId, anchorHash, result, errorCode, turn } = said;
-  const fact = [policyId, anchorHash, result, errorCode, instance, turn].join('|');
+  const { policyId, anchorHash, result, errorCode, turn, occasion = turn } = said;
+  const fact = [policyId, anchorHash, result, errorCode, instance, occasion].join('|');
   const id = uuidOf(crypto.sha256(utf8Lent(fact)));
   return {
     policyId: said.policyId,
@@ -117,6 +119,7 @@ export const ackFailed = (
       ruleHash: refusal.ruleHash,
       anomaly: refusal.anomaly ?? '',
       turn: refusal.turn ?? 0,
+      occasion: refusal.occasion,
     },
     signer,
     atMs,

@@ -16,6 +16,14 @@ import { type Admission, admissionOf } from './admission.ts';
 import { recordAdmission } from './admission-history.ts';
 import { type Cap, prohibitionOf } from './verdict.ts';
 
+/** The refusal of a policy that the agent has recorded. */
+export const refusalOf = ({ id, ruleHash, anchorHeight, turn }: Entry, why: Cap): Refusal => ({
+  policyId: id,
+  ...why,
+  ruleHash,
+  occasion: `anchor ${anchorHeight} turn ${turn}`,
+});
+
 /** Marks a policy as held instead of enforcing it, and emits a notice that tells the operator what to do. */
 export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
   entry.status = 'held';
@@ -29,7 +37,7 @@ export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
       : `approve it with decisions approve ${entry.id}`;
   const text = `held: ${entry.rule.action} ${targets} (${why.code}); ${way}`;
   fx.signal({ kind: 'notice', topic: 'policy', text });
-  return { policyId: entry.id, ...why, ruleHash: entry.ruleHash };
+  return refusalOf(entry, why);
 };
 
 /** Returns the policies that are held until a survey of this host succeeds. */
@@ -70,7 +78,7 @@ export const release = (state: State, entries: readonly Entry[], atMs: number): 
       entry.reason = codedReason(why);
       if (why.code !== HOST_UNSEEN) Object.assign(entry, { status: 'removed', endedAtMs: atMs });
       held.push(entry);
-      refused.push({ policyId: entry.id, ...why, ruleHash: entry.ruleHash });
+      refused.push(refusalOf(entry, why));
       continue;
     }
     entry.status = 'pending';

@@ -226,6 +226,10 @@ const activeTotalsNow = (state: State, atMs: number): ActiveTotals => {
   return state.activeTotals;
 };
 
+/** The copies that the validators send of one policy are one occasion. A later policy with the same id is another. */
+const onArrival = (refusal: Refusal, verification: Verifications[number]): Refusal =>
+  verification.ok ? { ...refusal, occasion: `height ${verification.value.height}` } : refusal;
+
 const judgeAll = (
   state: State,
   verifications: Verifications,
@@ -256,7 +260,7 @@ const judgeAll = (
     const verdict = verification.ok
       ? judge(verification.value, state.agentRules!, situation, atMs)
       : verification;
-    if (!verdict.ok) batch.refused.push(verdict.error);
+    if (!verdict.ok) batch.refused.push(onArrival(verdict.error, verification));
     else if (verdict.value.kind === 'held') {
       batch.refused.push(hold(state, verdict.value.entry, verdict.value.why, fx));
       batch.held.push(verdict.value.entry);

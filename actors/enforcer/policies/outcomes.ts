@@ -6,7 +6,7 @@ import { ackApplied, ackFailed, signAcks, type UnsignedAck } from '../acks/acks.
 import { type Applied, type FaultCode, PACKET_COUNTS } from '../backends/backend.ts';
 import type { Reconciled } from '../backends/reconciliation.ts';
 import { RULES_MAY_REMAIN } from '../brake/messages.ts';
-import { heldForHost } from '../guardrails/held-policies.ts';
+import { heldForHost, refusalOf } from '../guardrails/held-policies.ts';
 import type { HostNetwork } from '../guardrails/protected-addresses.ts';
 import { type Allowance, EARLIER_CHAIN, prohibitionOf } from '../guardrails/verdict.ts';
 import type { Refusal } from '../proof/verification.ts';
@@ -132,7 +132,8 @@ export const enforced = (
   }
   for (const refused of batch.refused) {
     fx.emit('refused', 1);
-    fx.log('warn', 'a policy is refused', { ...refused });
+    const { occasion: _, ...said } = refused;
+    fx.log('warn', 'a policy is refused', said);
     // A message without a policy id cannot be acknowledged, so it is only counted and logged.
     if (refused.policyId !== '') drafts.push(ackFailed(refused, state.signer!, atMs));
   }
@@ -313,7 +314,7 @@ export const endProhibited = (
     entry.reason = codedReason(why);
     entry.endedAtMs = atMs;
     remove.push(entry);
-    refused.push({ policyId: entry.id, ...why, ruleHash: entry.ruleHash });
+    refused.push(refusalOf(entry, why));
   }
   if (remove.length === 0) return undefined;
   state.activeTotals = undefined;

@@ -38,6 +38,8 @@ export type Refusal = {
   readonly ruleHash: string;
   /** The incident that led to the policy, where the acknowledgement has to name it. */
   readonly anomaly?: string;
+  /** Tells this refusal from others of the same id and code, so that its acknowledgement is not taken for a repeated one. */
+  readonly occasion?: string;
 };
 
 export const refusal = (

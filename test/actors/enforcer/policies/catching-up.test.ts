@@ -1,6 +1,8 @@
 /** An agent that was away reads in one fetch what other agents read one by one, and must come to the same end. */
 import { expect, test } from 'vitest';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
+import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
+import { hostCidr, parseIp } from '#proto/ip.ts';
 import { decodeAck } from '#proto/wire/ack.ts';
 import { chainOf } from '#test/kit/chain/chain.ts';
 import { policyTx } from '#test/kit/chain/messages.ts';
@@ -104,4 +106,31 @@ test('a late proof of the policy that had the id before is not acknowledged as a
   await agent.receive(updateOf(second));
   await agent.receive(updateOf(first, {}, 'v2'));
   expect(agent.acks()).toEqual(['applied']);
+});
+
+test('a refusal has one acknowledgement id for all copies, and another when it recurs after the policy was in force', async () => {
+  const host = { ...NO_HOST, admins: [hostCidr(parseIp('198.51.100.7')!)] };
+  const agent = await home.begin();
+  await agent.tell({ kind: 'surveyed', host });
+  await agent.receive(updateOf(policy), updateOf(policy, { commitProof: policy.later }, 'v2'));
+  await agent.tell({ kind: 'surveyed', host: NO_HOST });
+  await agent.receive(updateOf(policy, {}, 'v2'));
+  await agent.tell({ kind: 'surveyed', host });
+  expect(agent.acks()).toEqual(['failed admin-session', 'applied', 'failed admin-session']);
+  expect(new Set(agent.ackIds).size).toBe(3);
+});
+
+test.each([
+  ['held', { guardrails: { ttl_seconds: 2, approval_required: true } }],
+  ['refused', { guardrails: { ttl_seconds: 2 }, target: { ips: ['203.0.113.53'] } }],
+])('two policies with one id that are both %s have an acknowledgement each', async (_, rule) => {
+  const chain = chainOf(genesis);
+  const first = provenBlock(chain, policyTx(rule));
+  const timeMs = first.state.expiresMs;
+  const second = provenBlock(chain, policyTx(rule, { counter: 2 }), { timeMs });
+  const agent = await home.begin({ neverBlock: ['203.0.113.53/32'] });
+  await agent.receive(updateOf(first));
+  home.nowMs = timeMs + 100;
+  await agent.receive(updateOf(second));
+  expect(new Set(agent.ackIds).size).toBe(2);
 });
