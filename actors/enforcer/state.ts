@@ -188,7 +188,7 @@ export type State = {
   /** Why nothing is enforced. */
   brake: Brake | undefined;
   approved: ReadonlyMap<string, string>;
-  /** Why the last read of the backend failed; undefined if it succeeded. */
+  /** Why the last comparison could not read or rewrite the backend; undefined if it could. */
   fault: Fault | undefined;
   /** When the last comparison was requested, Unix ms, and how long it took, including its time in the queue. */
   comparedAtMs: number;

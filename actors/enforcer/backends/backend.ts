@@ -109,6 +109,8 @@ export type Backend = {
     gone: readonly string[],
     atMs: number,
   ): Promise<readonly Applied[]>;
+  /** Why the last write failed as a whole, which no outcome shows while there are no policies. */
+  writeFault?(): Fault | undefined;
   /** Reads what is in force. */
   inspect(atMs: number): Promise<Result<Inspection, Fault>>;
   /** What the backend cannot do on this host, one sentence per limitation. The list is known once rules have been written. */

@@ -22,7 +22,7 @@ export type Reconciled = {
   readonly effects: Inspection['effects'];
   /** The backend was read, and it enforces exactly the desired policies, except for those that are known to have failed. */
   readonly isEqual: boolean;
-  /** Why the backend could not be read, or could not be cleared for the brake. */
+  /** Why the backend could not be read, written anew, or cleared for the brake. */
   readonly fault: Fault | undefined;
 };
 
@@ -65,7 +65,9 @@ export const reconcile = async (
   const outcomes = await (isIntact
     ? retry(backend, desired, missing, now())
     : backend.restore(desired, now()));
-  return { missing, foreign, outcomes, packets, effects, isEqual: isIntact, fault: undefined };
+  // A retry that fails says nothing about the policies in force.
+  const fault = isIntact ? undefined : backend.writeFault?.();
+  return { missing, foreign, outcomes, packets, effects, isEqual: isIntact, fault };
 };
 
 /** Writes all desired policies without comparing first, because rules that exist at startup are not trusted. */
@@ -73,7 +75,10 @@ export const restore = async (
   backend: Backend,
   desired: readonly Entry[],
   now: () => number,
-): Promise<Reconciled> => ({ ...NOTHING, outcomes: await backend.restore(desired, now()) });
+): Promise<Reconciled> => {
+  const outcomes = await backend.restore(desired, now());
+  return { ...NOTHING, outcomes, fault: backend.writeFault?.() };
+};
 
 /** Runs while the brake is engaged. It removes all of our rules and reports every policy as failed because of the brake. */
 export const suspend = async (

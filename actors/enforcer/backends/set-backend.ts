@@ -62,6 +62,7 @@ type Site = {
   writingMs: number;
   /** The firewall refused to store the regular senders that the last inspection found. */
   isForgetful: boolean;
+  writeFault?: Fault | undefined;
 };
 
 const FORGETFUL =
@@ -227,6 +228,7 @@ const bring = async (
   const faults = entries.map((entry) => admit(site, entry, atMs));
   const { written, leftOut } = await writeAccepted(site);
   if (!written.ok) site.sets = undefined;
+  site.writeFault = written.ok ? undefined : written.error;
   for (const { id, appliedAtMs, expiresMs } of entries) {
     if (written.ok) site.owed.delete(id);
     else if (appliedAtMs > 0 || site.owed.has(id)) site.owed.set(id, expiresMs);
@@ -328,6 +330,9 @@ export const setBackend = (
       for (const id of ended) forget(site, id);
       return bring(site, entries, ended, atMs);
     },
+    // The program's whole output is left out, because it may quote thousands of elements.
+    writeFault: () =>
+      site.writeFault && { code: site.writeFault.code, reason: site.writeFault.reason },
     inspect: (atMs) => census(site, atMs),
     limitations: () => [...driver.limitations(), ...(site.isForgetful ? [FORGETFUL] : [])],
     clear: async () => {

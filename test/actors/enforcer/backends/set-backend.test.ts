@@ -8,7 +8,7 @@ import {
   KNOWN_BEFORE_MS,
   NOTHING_OBSERVED,
 } from '#actors/enforcer/backends/policy-effects.ts';
-import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
+import { reconcile, restore } from '#actors/enforcer/backends/reconciliation.ts';
 import { setBackend } from '#actors/enforcer/backends/set-backend.ts';
 import type { Contents, SetChange, SetSpec } from '#actors/enforcer/backends/set-elements.ts';
 import { err, ok } from '#proto/result.ts';
@@ -199,6 +199,16 @@ test('a kind of rule that the kernel refuses fails only its own policies, and ca
   until.clear();
   expect(await compared()).toMatchObject({ outcomes });
   expect(blocked()).toEqual([OLD, NEW]);
+});
+
+test('a firewall that refuses our base rules is at fault although there is no policy, until it takes them', async () => {
+  const { clock, kernel, backend } = withoutReject();
+  const now = () => clock.nowMs;
+  kernel.failures = Number.POSITIVE_INFINITY;
+  expect(await restore(backend, [], now)).toMatchObject({ fault: { reason: 'busy' } });
+  expect(await reconcile(backend, [], now)).toMatchObject({ fault: { reason: 'busy' } });
+  kernel.failures = 0;
+  expect(await reconcile(backend, [], now)).toMatchObject({ fault: undefined });
 });
 
 test.each([1, 2, 3, 4])('%i failed calls in a row lift no block', async (failures) => {
