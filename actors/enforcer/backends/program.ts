@@ -39,6 +39,7 @@ const MEANINGS: readonly (readonly [RegExp, FaultCode])[] = [
     'no-kernel-support',
   ],
 ];
+const UNDERLINE = /^[~^][~^ ]*$/;
 const OUTPUT_BYTES_MAX = 256 * 1024 * 1024;
 const REASON_CHARS_MAX = 200;
 
@@ -52,9 +53,11 @@ const faultOf = (name: string, text: string): Fault & { readonly text: string } 
   const code = MEANINGS.find(([pattern]) => pattern.test(text))?.[1] ?? 'rejected';
   const advice = ADVICE[code];
   const lines = text.split('\n').map((one) => one.trim());
-  const [first = 'it failed', second = ''] = lines.filter((one) => one !== '');
+  const [first = 'it failed', second = '', third = ''] = lines.filter((one) => one !== '');
   // When the kernel refuses a rule, iptables prints only its version in the first line, and the cause in the second.
-  const line = first.endsWith(':') ? `${first} ${second}`.trim() : first;
+  const cause = first.endsWith(':') ? `${first} ${second}`.trim() : first;
+  // For a missing module nft says only "No such file or directory". It quotes the rule below, and underlines a part of it.
+  const line = UNDERLINE.test(third) ? `${cause}, in: ${second}` : cause;
   const said = `${name}: ${line.slice(0, REASON_CHARS_MAX)}`;
   return { code, reason: advice === undefined ? said : `${said}; ${advice}`, text };
 };

@@ -150,6 +150,15 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     });
   });
 
+  test('the rule that nft refuses is named in the reason', async () => {
+    const { backend, limits } = flooded('nftables');
+    const spoil = `sed 's/ct state related accept/jump absent/' | ${programOf('nft')} "$@"; exit`;
+    failing('nft', '-f', '$n -gt 0', spoil);
+    expect(await backend.restore(limits, now())).toMatchObject([
+      { reason: expect.stringMatching(/No such file.*add rule .* input jump absent$/) },
+    ]);
+  });
+
   test('a listing that nft breaks off is a fault of the comparison, and does not stop the brake', async () => {
     const { backend, limits, shown } = flooded('nftables');
     await backend.restore(limits, now());
