@@ -39,6 +39,8 @@ import {
 type Site = {
   readonly driver: Driver;
   readonly now: () => number;
+  /** Milliseconds on a clock that nobody sets. */
+  readonly steadyNow: () => number;
   readonly exempt: readonly Cidr[];
   wanted: DesiredElements;
   /**
@@ -57,7 +59,7 @@ type Site = {
   readonly regulars: Regulars;
   /**
    * How long the slowest write took. The kernel counts the timeouts of elements from the end of a write, so elements may last this
-   * much longer than requested.
+   * much longer than requested. It is measured with `steadyNow`, because a step of the clock would hide drift until the next rewrite.
    */
   writingMs: number;
   /** The firewall refused to store the regular senders that the last inspection found. */
@@ -126,13 +128,15 @@ const rewrite = async (site: Site): Outcome => {
   const atMs = now();
   // A packet that passes one limit on a victim meets no other, so the harshest comes first.
   const sets = wanted.everything(atMs).sort((a, b) => perS(a) - perS(b));
+  const beganMs = site.steadyNow();
   const written = await driver.replace(sets, site, atMs);
   if (!written.ok) return written;
   const writtenMs = now();
-  site.writingMs = writtenMs - atMs;
+  site.writingMs = site.steadyNow() - beganMs;
   const after = await read(site, writtenMs);
   if (!after.ok) return after;
-  const verified = verifyAll(site, after.value, writtenMs);
+  // If the clock was set ahead meanwhile, the policies are in force all the same, and the next comparison corrects their timeouts.
+  const verified = verifyAll({ ...site, writingMs: writtenMs - atMs }, after.value, writtenMs);
   if (!verified.ok) return verified;
   site.structure = verified.value.structure;
   site.sets = new Set(sets.map(({ set }) => set.name));
@@ -150,8 +154,9 @@ const write = async (site: Site): Outcome => {
   const atMs = now();
   const changes = wanted.changes(atMs);
   if (changes.length === 0) return ok(undefined);
+  const beganMs = site.steadyNow();
   const shown = await driver.change(changes, atMs);
-  site.writingMs = Math.max(site.writingMs, now() - atMs);
+  site.writingMs = Math.max(site.writingMs, site.steadyNow() - beganMs);
   // The kernel has taken every element, but elements do nothing when the rules that refer to them are gone.
   const isOurs = shown.ok && (shown.value === undefined || shown.value === site.structure);
   if (isOurs) return ok(undefined);
@@ -311,10 +316,11 @@ export const setBackend = (
   now: () => number,
   exempt: readonly Cidr[] = [],
   memory?: ClientMemory,
+  steadyNow = (): number => performance.now(),
 ): Backend => {
   const wanted = withoutPolicies(driver, exempt);
   const site: Site = {
-    ...{ driver, now, exempt, wanted, owed: new Map(), refused: refusedSets(driver) },
+    ...{ driver, now, steadyNow, exempt, wanted, owed: new Map(), refused: refusedSets(driver) },
     ...{ effects: policyEffects(memory), regulars: regulars(), observed: NOTHING_OBSERVED },
     ...{ sets: undefined, structure: '', packets: NO_PACKETS, writingMs: 0, isForgetful: false },
   };

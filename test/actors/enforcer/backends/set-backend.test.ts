@@ -65,7 +65,8 @@ const slowKernel = (slow: { writeMs: number; readMs: number; isOvertaken?: boole
     remove: async () => ok(undefined),
   };
   const blocked = () => [...until.values()].flatMap((all) => [...all.keys()]).sort();
-  return { clock, until, blocked, driver, backend: setBackend(driver, () => clock.nowMs) };
+  const now = () => clock.nowMs;
+  return { clock, until, blocked, driver, backend: setBackend(driver, now, [], undefined, now) };
 };
 
 test.each([
@@ -96,6 +97,26 @@ test('one more policy that a slow firewall took late is in force, too', async ()
   const census = await backend.inspect(clock.nowMs);
   expect(census.ok && census.value.ids.size).toBe(2);
 });
+
+test.each(['restore', 'change'])(
+  'a step of the clock during a %s fails no policy, and hides no element that outlasts its policy',
+  async (write) => {
+    const step = { writeMs: 0, readMs: 0 };
+    const { clock, until, driver } = slowKernel(step);
+    const now = () => clock.nowMs;
+    const backend = setBackend(driver, now, [], undefined, () => 0);
+    const blocks = [OLD, NEW].map((ip) => ({ ...blockOf(ip), expiresMs: now() + 7_200_000 }));
+    await backend.restore(blocks.slice(0, 1), now());
+    step.writeMs = 3_600_000;
+    const written =
+      write === 'restore' ? backend.restore(blocks, now()) : backend.change(blocks, [], now());
+    expect(await written).toMatchObject([{ ok: true }, { ok: true }]);
+    step.writeMs = 0;
+    await reconcile(backend, blocks, now);
+    const ends = [...until.values()].flatMap((all) => [...all.values()]);
+    expect(ends).toEqual(blocks.map(({ expiresMs }) => expiresMs));
+  },
+);
 
 test('rules of others that came before ours while ours were written are noticed at the next look', async () => {
   const kernel = { writeMs: 0, readMs: 0, isOvertaken: true };
