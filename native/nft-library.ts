@@ -157,5 +157,9 @@ export const byLibrary = ({ words, input }: Run, path: string): Ran | undefined 
   if (call === undefined || !isSystems('nft', path)) return undefined;
   if (call.netns !== '' && !isSystems('ip', path)) return undefined;
   bound ??= bindings() ?? null;
-  return bound === null ? undefined : within(bound, call);
+  const ran = bound === null ? undefined : within(bound, call);
+  // Version 1.0.6 quotes the first line of a script for an error in any line, and the program quotes the right one. A script is one
+  // transaction, so the failed one has changed nothing.
+  const isMisquoted = ran?.how === 'ended' && ran.code !== 0 && call.text.trim().includes('\n');
+  return isMisquoted ? undefined : ran;
 };

@@ -103,6 +103,12 @@ add element inet t ${set} { 192.0.2.1 timeout 1h, 192.0.2.2 timeout 1h }`;
     expect(await sets()).not.toContain('three');
   });
 
+  test('the error of a script quotes the line that is wrong', async () => {
+    const wrong = 'add element inet t absent { 192.0.2.9 }';
+    const ran = await run(inside('nft', '-f', '-'), { input: `${script('six')}\n${wrong}` });
+    expect(ran.text.split('\n')[1]).toBe(wrong);
+  });
+
   test('comes to its end whatever signals arrive: that of a child that has ended fails no transaction', async () => {
     await run(['true']);
     const small = smallOf(process.pid)!;
