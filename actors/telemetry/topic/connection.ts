@@ -28,4 +28,8 @@ export const openTopic = (
     // The topic is polled, so no notification is needed.
     appended: () => undefined,
     ends: (_topic, told) => ends(told),
+    skipped: (records) => {
+      report.emit('rows_read', records);
+      report.emit('rows_malformed', records);
+    },
   });

@@ -1,14 +1,16 @@
 /**
- * Decompresses batches that other producers have compressed with zstd, snappy or lz4. kafkajs cannot do that, and a batch
- * that cannot be read would stop every consumer of its topic. Importing this module adds the codecs to kafkajs. They only
+ * Decompresses batches that other producers have compressed with gzip, zstd, snappy or lz4. kafkajs knows only gzip, and a batch
+ * that cannot be read would stop every consumer of its topic. Importing this module adds the others to kafkajs. They only
  * decompress, because the driver publishes uncompressed batches.
  */
 import { promisify } from 'node:util';
-import { zstdDecompress } from 'node:zlib';
+import { unzip, zstdDecompress } from 'node:zlib';
 import { Codecs, Types } from 'kafkajs/src/protocol/message/compression/index.js';
 
 /** Maximum size of one decompressed batch. Brokers accept about 1 MiB of compressed data. */
-const OPENED_BYTES_MAX = 256 << 20;
+export const OPENED_BYTES_MAX = 256 << 20;
+/** The code of zlib's error at that limit. */
+const TOO_LARGE = 'ERR_BUFFER_TOO_LARGE';
 
 /** The output decompressed so far. Back-references copy from it. */
 type Opened = { bytes: Buffer; length: number };
@@ -19,7 +21,9 @@ const need = (holds: boolean): void => {
 
 const makeRoom = (out: Opened, bytes: number): void => {
   const wanted = out.length + bytes;
-  need(wanted <= OPENED_BYTES_MAX);
+  if (wanted > OPENED_BYTES_MAX) {
+    throw Object.assign(new Error('a compressed batch is too large'), { code: TOO_LARGE });
+  }
   if (wanted <= out.bytes.length) return;
   const larger = Buffer.allocUnsafe(Math.max(wanted, 2 * out.bytes.length));
   out.bytes.copy(larger, 0, 0, out.length);
@@ -141,15 +145,39 @@ export const openLz4 = (input: Buffer): Buffer => {
   return out.bytes.subarray(0, out.length);
 };
 
-const openZstd = promisify(zstdDecompress);
+const [openGzip, openZstd] = [promisify(unzip), promisify(zstdDecompress)];
 
-const codecOf = (decompress: (input: Buffer) => Promise<Buffer>) => () => ({
-  decompress,
-  compress: (): never => {
-    throw new Error('nothing of ours is compressed');
-  },
+/** Each chunk of output is a trip to the thread pool, so a large batch gets larger ones than the default of 16 KiB. */
+const optionsFor = ({ length }: Buffer) => ({
+  maxOutputLength: OPENED_BYTES_MAX,
+  chunkSize: Math.min(Math.max(16 << 10, 8 * length), 1 << 20),
 });
 
-Codecs[Types.Snappy] = codecOf(async (input) => openSnappy(input));
-Codecs[Types.LZ4] = codecOf(async (input) => openLz4(input));
-Codecs[Types.ZSTD] = codecOf((input) => openZstd(input, { maxOutputLength: OPENED_BYTES_MAX }));
+const OPENERS: { readonly [type: number]: (input: Buffer) => Promise<Buffer> } = {
+  [Types.GZIP]: (input) => openGzip(input, optionsFor(input)),
+  [Types.Snappy]: async (input) => openSnappy(input),
+  [Types.LZ4]: async (input) => openLz4(input),
+  [Types.ZSTD]: (input) => openZstd(input, optionsFor(input)),
+};
+
+/** Resolves to undefined if the batch is too large. Rejects if it is damaged, because another replica may have it intact. */
+export const decompressed = async (type: number, input: Buffer): Promise<Buffer | undefined> => {
+  if (type === Types.None) return input;
+  need(type in OPENERS);
+  try {
+    return await OPENERS[type]!(input);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === TOO_LARGE) return undefined;
+    throw error;
+  }
+};
+
+// kafkajs still decodes the message formats before Kafka 0.11. Its own gzip codec stays, because that can also compress.
+for (const type of [Types.Snappy, Types.LZ4, Types.ZSTD]) {
+  Codecs[type] = () => ({
+    decompress: OPENERS[type]!,
+    compress: (): never => {
+      throw new Error('nothing of ours is compressed');
+    },
+  });
+}

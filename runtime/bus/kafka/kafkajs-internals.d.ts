@@ -29,6 +29,10 @@ declare module 'kafkajs/src/broker/index.js' {
       readonly firstOffset: string;
     }[];
     readonly messages: readonly FetchedMessage[];
+    /** Added by batches.ts: the offset after the last batch, which may have no records left. */
+    readonly next?: number | undefined;
+    /** Added by batches.ts: the last batch, if it is too large to be read. */
+    readonly skipped?: { readonly offset: number; readonly records: number };
   };
   export type Placed = { readonly partition: number; readonly offset: string };
   export type TopicMetadata = {
@@ -211,7 +215,7 @@ declare module 'kafkajs/src/protocol/message/compression/index.js' {
     readonly compress: (encoder: unknown) => Promise<Buffer>;
     readonly decompress: (bytes: Buffer) => Promise<Buffer>;
   };
-  export const Types: { readonly Snappy: number; readonly LZ4: number; readonly ZSTD: number };
+  export const Types: { readonly [name in 'None' | 'GZIP' | 'Snappy' | 'LZ4' | 'ZSTD']: number };
   export const Codecs: { [type: number]: () => Codec };
 }
 
@@ -273,6 +277,44 @@ declare module 'kafkajs/src/protocol/requests/metadata/index.js' {
     protocol: (given: {
       readonly version: number;
     }) => (asked: { readonly topics: readonly string[] }) => MetadataExchange;
+  };
+  export default definition;
+}
+
+declare module 'kafkajs/src/protocol/decoder.js' {
+  export default class Decoder {
+    constructor(bytes: Buffer | null);
+    forward(bytes: number): void;
+    readInt16(): number;
+    readInt32(): number;
+    readInt64(): bigint;
+    readString(): string;
+    readBytes(): Buffer | null;
+    readVarIntBytes(): Buffer | null;
+    readArray<T>(read: () => T): T[];
+    readArrayAsync<T>(read: () => Promise<T>): Promise<T[]>;
+  }
+}
+
+declare module 'kafkajs/src/protocol/messageSet/decoder.js' {
+  import type { FetchedMessage } from 'kafkajs/src/broker/index.js';
+  import type Decoder from 'kafkajs/src/protocol/decoder.js';
+
+  export default function decode(from: Decoder, bytes: number): Promise<FetchedMessage[]>;
+}
+
+declare module 'kafkajs/src/protocol/recordBatch/record/v0/decoder.js' {
+  import type { FetchedMessage } from 'kafkajs/src/broker/index.js';
+  import type Decoder from 'kafkajs/src/protocol/decoder.js';
+
+  export default function decode(from: Decoder, batchContext: object): FetchedMessage;
+}
+
+declare module 'kafkajs/src/protocol/requests/fetch/index.js' {
+  const definition: {
+    protocol: (given: { readonly version: number }) => (asked: object) => {
+      readonly response: { readonly decode: (bytes: Buffer) => Promise<unknown> };
+    };
   };
   export default definition;
 }

@@ -2,7 +2,7 @@
  * The connections to the brokers of a cluster, and what is known of it: which broker leads a partition, and which one
  * coordinates a consumer group. Failed requests are hardly repeated here, because callers have deadlines and ask again.
  */
-import './codecs.ts';
+import './batches.ts';
 import './mends.ts';
 import type { Broker } from 'kafkajs/src/broker/index.js';
 import BrokerPool from 'kafkajs/src/cluster/brokerPool.js';

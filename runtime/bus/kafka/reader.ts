@@ -2,18 +2,20 @@
  * Reads records for consumers that keep their own positions. They are not members of a consumer group, so nothing is ever
  * rebalanced. Records that a consumer has not asked for yet are kept here until its next request: at most one page for each topic
  * and group. A page has about FETCH_BYTES of all partitions together, and more if batches are large (see `fetchAll`).
- * The broker counts compressed bytes, so a page of compressed batches can take far more memory than that.
+ * The broker counts compressed bytes, so a page of compressed batches can take far more memory than that (see batches.ts).
  */
 import type { FetchedMessage, FetchedPartition } from 'kafkajs/src/broker/index.js';
 import { FETCH_BYTES_MAX } from '../driver.ts';
 import { BEGINNING } from '../protocol.ts';
 import type { BusRecord } from '../record.ts';
+import { BATCH_RECORDS_MAX } from './batches.ts';
+import { OPENED_BYTES_MAX } from './codecs.ts';
 import { kafkaTypeOf, LeaderMissing, NO_LEADER } from './faults.ts';
 import type { Health } from './health.ts';
 import type { Link } from './link.ts';
 import { byLeader, EARLIEST, LATEST, READ_COMMITTED, reachableOffsetsOf } from './offsets.ts';
 import type { KafkaSettings } from './settings.ts';
-import { type TransactionWatch, transactionWatch } from './transactions.ts';
+import { transactionWatch } from './transactions.ts';
 import { within } from './waiting.ts';
 
 export const FETCH_BYTES = 1 << 20;
@@ -77,11 +79,12 @@ const committedOf = (
 
 /** The broker sends whole batches, so the first records may lie before the position that was asked for. */
 const openPartition = (found: FetchedPartition, from: number) => {
-  const { partition, messages, abortedTransactions } = found;
+  const { partition, messages, abortedTransactions, next } = found;
   const wanted = messages.filter((one) => Number(one.offset) >= from);
   const records = committedOf(wanted, abortedTransactions).map((one) => recordOf(partition, one));
+  if (next !== undefined && next > from) return { records, after: next };
   const last = wanted.at(-1);
-  // After a compaction, all records that are left of a batch may lie before the position. The next offset is tried then.
+  // The old message formats do not say where a batch ends. If compaction has left only records before the position, the next offset is tried.
   const stepped = messages.length > 0 ? from + 1 : from;
   return { records, after: last === undefined ? stepped : Number(last.offset) + 1 };
 };
@@ -121,9 +124,10 @@ export const fetchFrom = async (
 
 /** True if the partition has unread records but the response has none, because its next batch exceeded the remaining size limit. */
 const isPassedOver = (
-  { partition, messages, lastStableOffset }: FetchedPartition,
+  { partition, messages, next, lastStableOffset }: FetchedPartition,
   positions: readonly number[],
-): boolean => messages.length === 0 && Number(lastStableOffset) > positions[partition]!;
+): boolean =>
+  next === undefined && messages.length === 0 && Number(lastStableOffset) > positions[partition]!;
 
 /**
  * Fetches from one broker. The broker fills its response in request order and exceeds the size limits only for the first batch, so a
@@ -208,10 +212,30 @@ const oldestFirst = (lists: readonly (readonly BusRecord[])[]): readonly BusReco
     .sort((a, b) => a.atMs - b.atMs)
     .map(({ record }) => record);
 
-const read = async (asked: Asked, turns: Turns, watch: TransactionWatch): Promise<Page> => {
+/** Is called with the partitions of each response. */
+type Watch = (found: readonly FetchedPartition[]) => void;
+
+const TOO_LARGE = `have its producer send batches of at most ${OPENED_BYTES_MAX >> 20} MiB before compression, and ${BATCH_RECORDS_MAX} records`;
+
+/** Reports each skipped batch once for each group, although a consumer may put records back and fetch them again. */
+const skipWatch = (settings: KafkaSettings) => {
+  const last = new Map<string, number>();
+  return (topic: string, group: string, found: readonly FetchedPartition[]): void => {
+    for (const { partition, skipped } of found) {
+      const name = `${topic} ${group} ${partition}`;
+      if (skipped === undefined || last.get(name) === skipped.offset) continue;
+      last.set(name, skipped.offset);
+      const fields = { partition, ...skipped, remedy: TOO_LARGE };
+      settings.say('error', `${group} skips a batch of ${topic} that is too large`, fields);
+      settings.skipped?.(skipped.records);
+    }
+  };
+};
+
+const read = async (asked: Asked, turns: Turns, watch: Watch): Promise<Page> => {
   const { positions } = asked;
   const { found, failure } = await request(asked, turns);
-  watch(asked.topic, found);
+  watch(found);
   const after = [...positions];
   const ends = [...positions];
   const lists: (readonly BusRecord[])[] = [];
@@ -295,13 +319,17 @@ export type Reader = {
 export const openReader = (link: Link, settings: KafkaSettings, health: Health): Reader => {
   const shelves = new Map<string, Shelf>();
   const turns = openTurns();
-  const watch = transactionWatch(health, settings.now);
+  const [transactions, skips] = [transactionWatch(health, settings.now), skipWatch(settings)];
   // A consumer that times out on a slow broker retries from the same positions. The retry reuses the response to the first request,
   // even if that response arrived between the two calls.
   const asked = new Map<string, { next: readonly number[]; page: Promise<Page> }>();
 
   const turn = async (topic: string, group: string, from: readonly number[]): Promise<Page> => {
     const asked = { link, topic, positions: from };
+    const watch: Watch = (found) => {
+      transactions(topic, found);
+      skips(topic, group, found);
+    };
     try {
       return await read(asked, turns, watch);
     } catch (error) {

@@ -50,6 +50,8 @@ export type KafkaSettings = {
   readonly appended: (topic: string) => void;
   /** Called with the end of each partition whenever brokers have reported it. */
   readonly ends: (topic: string, ends: readonly number[]) => void;
+  /** Called with the number of records in each batch that is skipped because it is too large. */
+  readonly skipped?: (records: number) => void;
 };
 
 export type Say = (

@@ -29,5 +29,3 @@ export const transactionWatch = (health: Health, now: () => number) => {
     }
   };
 };
-
-export type TransactionWatch = ReturnType<typeof transactionWatch>;

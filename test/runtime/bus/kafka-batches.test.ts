@@ -1,0 +1,152 @@
+/** What the reader makes of the bytes of batches that other producers have written. */
+import { gzipSync, zstdCompressSync } from 'node:zlib';
+import type { Broker } from 'kafkajs/src/broker/index.js';
+import Fetch from 'kafkajs/src/protocol/requests/fetch/index.js';
+import { expect, test } from 'vitest';
+import '#runtime/bus/kafka/link.ts';
+import { openReader } from '#runtime/bus/kafka/reader.ts';
+import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
+import { openPartitions } from '#test/kit/kafka/partitions.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
+
+const [NONE, GZIP, LZ4, ZSTD] = [0, 1, 3, 4];
+const MIB = 1 << 20;
+
+const int = (bytes: number, value: number): Buffer =>
+  Buffer.from(value.toString(16).padStart(2 * bytes, '0'), 'hex');
+const sized = (...parts: Buffer[]): Buffer => {
+  const bytes = Buffer.concat(parts);
+  return Buffer.concat([int(4, bytes.length), bytes]);
+};
+const varint = (value: number): number[] => {
+  const bytes = [];
+  let rest = 2 * value;
+  for (; rest > 127; rest >>>= 7) bytes.push((rest & 127) | 128);
+  return [...bytes, rest];
+};
+
+/** A record without key and headers. */
+const record = (text: string, delta = 0): Buffer => {
+  const head = [0, 0, ...varint(delta), 1, ...varint(text.length)];
+  const length = varint(head.length + text.length + 1);
+  return Buffer.concat([Buffer.from([...length, ...head]), Buffer.from(`${text}\0`)]);
+};
+
+type Batch = { readonly end: number; readonly bytes: Buffer };
+
+const batch = (offset: number, count: number, codec: number, body: Buffer): Batch => {
+  const span = Math.max(1, count);
+  const front = [int(4, 0), int(1, 2), int(4, 0), int(2, codec), int(4, span - 1)];
+  const rest = sized(...front, Buffer.alloc(30), int(4, count), body);
+  return { end: offset + span, bytes: Buffer.concat([int(8, offset), rest]) };
+};
+const plain = (offset: number, text: string): Batch => batch(offset, 1, NONE, record(text));
+
+/** A broker with these partitions, which cuts each off at its size limit unless that is within its first batch. */
+const open = (partitions: readonly (readonly Batch[])[], version = 11) => {
+  const since = (first: number, bytes: number) => Buffer.alloc(version >= first ? bytes : 0);
+  const fetch: Broker['fetch'] = (request) => {
+    const parts = request.topics[0]!.partitions.map(({ partition, fetchOffset, maxBytes }) => {
+      const all = partitions[partition]!;
+      const wanted = all.filter(({ end }) => end > Number(fetchOffset)).map(({ bytes }) => bytes);
+      const bytes = Buffer.concat(wanted).subarray(0, Math.max(maxBytes, wanted[0]?.length ?? 0));
+      const end = int(8, all.at(-1)!.end);
+      const offsets = [end, end, since(5, 8), int(4, 0), since(11, 4)];
+      return Buffer.concat([int(4, partition), int(2, 0), ...offsets, sized(bytes)]);
+    });
+    const topic = [int(4, 1), int(2, 1), Buffer.from('t'), int(4, parts.length)];
+    const { response } = Fetch.protocol({ version })(request);
+    return response.decode(Buffer.concat([int(4, 0), since(7, 6), ...topic, ...parts])) as never;
+  };
+  const link = {
+    ...openPartitions(partitions.map(() => 1)).link,
+    node: async () => ({ fetch }) as Broker,
+  };
+  const [said, skipped]: [unknown[], number[]] = [[], []];
+  const settings: Partial<KafkaSettings> = {
+    ...{ now: () => 0, ends: () => {} },
+    say: (_level, text, fields) => void said.push({ text, ...fields }),
+    skipped: (records) => void skipped.push(records),
+  };
+  const reader = openReader(link, settings as KafkaSettings, {
+    failed: () => {},
+    worked: () => {},
+  });
+  const from = async (...at: readonly number[]) => {
+    const { records, positions } = await reader.fetch('t', 'g', at, 1e6, PATIENCE_MS);
+    return { texts: records.map(({ value }) => String(value.subarray(0, 9))), positions };
+  };
+  return { from, said, skipped, fetch };
+};
+
+test.for([4, 5, 7, 10, 11])('version %i of the response is understood', async (version) => {
+  const packed = batch(1, 2, GZIP, gzipSync(Buffer.concat([record('b'), record('c', 1)])));
+  const { from } = open([[plain(0, 'a'), packed], [plain(5, 'd')]], version);
+  expect(await from(0, 5)).toEqual({ texts: ['a', 'b', 'c', 'd'], positions: [3, 6] });
+});
+
+/** One literal, repeated to more than 256 MiB. */
+const lz4Flood = (): Buffer => {
+  const block = Buffer.concat([Buffer.of(0x1f, 0, 1, 0), Buffer.alloc(1_060_000, 255), int(1, 0)]);
+  const size = int(4, block.length).reverse();
+  return Buffer.concat([Buffer.from('04224d18604082', 'hex'), size, block, int(4, 0)]);
+};
+
+/** Blocks that each repeat one byte 128 Ki times. */
+const zstdFlood = (): Buffer =>
+  Buffer.from(`28b52ffd0038${'02001000'.repeat(2048)}03001000`, 'hex');
+
+test.for([
+  ['gzip', 257, GZIP, () => Buffer.concat(Array(257).fill(gzipSync(record('x'.repeat(MIB)))))],
+  ['lz4', 3, LZ4, lz4Flood],
+  ['zstd', 3, ZSTD, zstdFlood],
+  ['too many records', 500_001, NONE, () => record('x')],
+] as const)(
+  'a batch that is too large is skipped, counted and logged: %s',
+  async ([, records, codec, body]) => {
+    const { from, said, skipped } = open([[batch(0, records, codec, body()), plain(records, 'a')]]);
+    expect(await from(0)).toEqual({ texts: [], positions: [records] });
+    expect((await from(records)).texts).toEqual(['a']);
+    expect(said).toMatchObject([
+      { text: expect.stringContaining('too large'), partition: 0, offset: 0, records },
+    ]);
+    expect(skipped).toEqual([records]);
+  },
+);
+
+test('the records beside a skipped batch are read, and it counts once if they are fetched again', async () => {
+  const first = [plain(0, 'a'), batch(1, 600_000, NONE, record('x'))];
+  const { from, skipped } = open([first, [plain(0, 'b')]]);
+  const page = { texts: ['a', 'b'], positions: [600_001, 1] };
+  expect([await from(0, 0), await from(0, 0), skipped]).toEqual([page, page, [600_000]]);
+});
+
+test('a damaged batch is not skipped, because another replica may have it intact', async () => {
+  const { from } = open([[batch(0, 1, GZIP, Buffer.from('no gzip'))]]);
+  await expect(from(0)).rejects.toThrow('header');
+});
+
+const FIRST = { partition: 0, fetchOffset: '0', maxBytes: MIB };
+const REQUEST = {
+  ...{ isolationLevel: 1, maxWaitTime: 0, minBytes: 1, maxBytes: MIB },
+  topics: [{ topic: 't', partitions: [FIRST] }],
+} as const;
+
+test('a batch with more records than fit on the stack is read', async () => {
+  const count = 130_000;
+  const { fetch } = open([[batch(0, count, NONE, Buffer.alloc(8 * count, record('x')))]]);
+  expect((await fetch(REQUEST)).responses[0]!.partitions[0]!.messages.length).toBe(count);
+});
+
+test('of many batches that are small only while compressed, a response opens 64 MiB', async () => {
+  const body = zstdCompressSync(record('x'.repeat(16 * MIB)));
+  const { fetch } = open([Array.from({ length: 8 }, (_, k) => batch(k, 1, ZSTD, body))]);
+  const { messages, next } = (await fetch(REQUEST)).responses[0]!.partitions[0]!;
+  expect([messages.length, next]).toEqual([4, 4]);
+});
+
+test('a batch that compaction has emptied is passed, although the next does not fit into the response', async () => {
+  const { from } = open([[batch(0, 0, NONE, Buffer.alloc(0)), plain(1, 'x'.repeat(MIB))]]);
+  expect(await from(0)).toEqual({ texts: [], positions: [1] });
+  expect((await from(1)).positions).toEqual([2]);
+});
