@@ -9,10 +9,12 @@ declare module 'kafkajs/src/broker/index.js' {
   };
   export type FetchedMessage = {
     readonly offset: string;
-    readonly timestamp: string;
+    /** Missing in the message format before Kafka 0.10. */
+    readonly timestamp?: string;
     readonly key: Uint8Array | null;
     readonly value: Uint8Array | null;
-    readonly headers: {
+    /** Missing in the message formats before Kafka 0.11. */
+    readonly headers?: {
       readonly [name: string]: Uint8Array | null | readonly (Uint8Array | null)[];
     };
     readonly isControlRecord: boolean;

@@ -38,8 +38,10 @@ type Shelf = {
 
 const decoder = new TextDecoder();
 const EMPTY = new Uint8Array(0);
+/** What Kafka gives as the time of a record that has none. */
+const NO_TIMESTAMP = -1;
 
-const headersOf = (headers: FetchedMessage['headers']): Record<string, string> =>
+const headersOf = (headers: FetchedMessage['headers'] = {}): Record<string, string> =>
   Object.fromEntries(
     Object.entries(headers).map(([name, value]) => {
       const last = Array.isArray(value) ? value.at(-1) : value;
@@ -50,7 +52,7 @@ const headersOf = (headers: FetchedMessage['headers']): Record<string, string> =
 export const recordOf = (partition: number, message: FetchedMessage): BusRecord => ({
   partition,
   offset: Number(message.offset),
-  timestampMs: Number(message.timestamp),
+  timestampMs: Number(message.timestamp ?? NO_TIMESTAMP),
   key: message.key === null ? '' : decoder.decode(message.key),
   value: message.value ?? EMPTY,
   headers: headersOf(message.headers),

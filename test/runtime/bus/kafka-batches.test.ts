@@ -150,3 +150,16 @@ test('a batch that compaction has emptied is passed, although the next does not 
   expect(await from(0)).toEqual({ texts: [], positions: [1] });
   expect((await from(1)).positions).toEqual([2]);
 });
+
+test('the message format before Kafka 0.11 is read', async () => {
+  const message = sized(
+    int(4, 0),
+    int(1, 1),
+    int(1, 0),
+    int(8, 0),
+    sized(),
+    sized(Buffer.from('a')),
+  );
+  const { from } = open([[{ end: 1, bytes: Buffer.concat([int(8, 0), message]) }, plain(1, 'b')]]);
+  expect(await from(0)).toEqual({ texts: ['a'], positions: [1] });
+});
