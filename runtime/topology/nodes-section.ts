@@ -12,6 +12,8 @@ const address = z
   .string()
   .regex(/^\/(ip4|ip6|dns4|dns6)\/[^/]+\/tcp\/\d+$/, 'expected /ip4/10.0.0.2/tcp/7400');
 
+const PORT_MAX = 65_535;
+
 /** If no nodes are listed, the whole tree runs in one process. */
 export const nodesSection = z
   .record(
@@ -33,6 +35,12 @@ export const nodesSection = z
   )
   .superRefine((nodes, context) => {
     const names = Object.keys(nodes);
+    // With `listen`, a wrong `address` does not keep the node from starting and calling the others.
+    for (const [name, node] of Object.entries(nodes)) {
+      if (!(Number((node.listen ?? node.address).split('/').at(-1)) > PORT_MAX)) continue;
+      const path = [name, node.listen === undefined ? 'address' : 'listen'];
+      context.addIssue({ code: 'custom', path, message: `expected a port of at most ${PORT_MAX}` });
+    }
     for (const setting of ['address', 'key'] as const) {
       names.forEach((name, k) => {
         const first = names

@@ -96,6 +96,21 @@ test('two nodes have neither one key nor one address', async () => {
   ]);
 });
 
+test('a port on which no node can listen is refused', async () => {
+  const withSite = (given: string) =>
+    faults(`${genesis}\n${nodes.replace('1/tcp/7400', `1/tcp/${given}`)}`, tree, {
+      everyNode: true,
+    });
+  const refused = (setting: string) => [
+    expect.stringContaining(`nodes.site.${setting}: expected a port of at most 65535`),
+  ];
+  expect(await withSite('65535')).toEqual([]);
+  expect(await withSite('65536')).toEqual(refused('address'));
+  expect(await withSite('7400, listen: /ip4/0.0.0.0/tcp/74000')).toEqual(refused('listen'));
+  // This node starts, and can call the others.
+  expect(await withSite('74000, listen: /ip4/0.0.0.0/tcp/7400')).toEqual([]);
+});
+
 test('the limit on threads holds for each node by itself', async () => {
   const withPoolAt = (at: string) => {
     const lines = `  at: center
