@@ -63,7 +63,7 @@ export const ENCODE = 'percent-encode the special characters of a password';
 export const USE_UTF8 = 'use a database that was made with `createdb -E UTF8 -T template0`';
 
 const REMEDIES: Remedies = {
-  ERR_INVALID_URL: `${ENCODE}; only database.url may list several hosts`,
+  ERR_INVALID_URL: `check host and port, and ${ENCODE}; only database.url may list several hosts`,
   ECONNREFUSED: 'nobody listens there: start the server, or correct host and port of the URL',
   ENOENT: 'a file is missing: the password file, a certificate, or the socket of the server',
   EACCES: 'a file may not be read by this user: the password file, a certificate, or the socket',

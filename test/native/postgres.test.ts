@@ -20,3 +20,8 @@ test('an @ in the value of a parameter is no mistake', () => {
     /^db:5432\/x: .*the DNS$/,
   );
 });
+
+test('the remedy for an invalid URL also points to its port', () => {
+  const invalid = Object.assign(new TypeError('Invalid URL'), { code: 'ERR_INVALID_URL' });
+  expect(explainFault(invalid, 'postgres://u@db:54320000/d')).toContain('check host and port');
+});
