@@ -9,7 +9,7 @@ import decodeRecord from 'kafkajs/src/protocol/recordBatch/record/v0/decoder.js'
 import Fetch from 'kafkajs/src/protocol/requests/fetch/index.js';
 import { decompressed } from './codecs.ts';
 
-/** A batch with more records is skipped, because each takes about 600 bytes of the heap however small it is. */
+/** A batch with more records is skipped, because each takes hundreds of bytes of the heap however small it is. */
 export const BATCH_RECORDS_MAX = 500_000;
 
 /** What is left for one response. Once either is used up, its later batches are left for the next request. */
