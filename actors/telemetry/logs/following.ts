@@ -153,7 +153,7 @@ async function* pieces(log: Log, how: Following): AsyncGenerator<News, void, voi
     const head = await headOf(piece.file);
     // These may throw, so they come before the position changes.
     const isWhole = isEnded(piece, source.follow);
-    const before = place ?? (piece.file.bytes === 0 ? placeBefore(piece.file) : undefined);
+    const before = place ?? (piece.file.bytes === 0 ? await placeBefore(piece.file) : undefined);
     enter(log, piece, head, how);
     log.isLast = piece.isCurrent && isWhole;
     yield* isWhole ? whole(log, piece, head) : written(log, piece, before, how);

@@ -156,11 +156,15 @@ const isAhead = ({ modifiedMs }: SourceFile, log: SourceFile | undefined): boole
 
 /**
  * The place before the first line of an empty log of which nothing has ever been read. It is in no file, so reading goes on in the
- * oldest one that is changed later, even if the log has been rotated by then.
+ * oldest one that is changed later, even if the log has been rotated by then. The kubelet changes old files too, so there the
+ * place is behind the newest of them.
  */
-export const placeBefore = (log: SourceFile): LogPlace => {
+export const placeBefore = async (log: SourceFile): Promise<LogPlace> => {
   const older = rotatedOf(log.path).filter((one) => !isAhead(one, log));
   const modifiedMs = older.reduce((ms, one) => Math.max(ms, one.modifiedMs), log.modifiedMs);
+  const [newest] = older;
+  const head = newest && STAMPED.test(newest.name) ? await headIfAllowed(newest) : undefined;
+  if (head !== undefined && head.length > 0) return placeOf(head, 0, true, modifiedMs);
   return { headBytes: 0, head: '', offset: 0, isDone: true, modifiedMs };
 };
 

@@ -186,6 +186,20 @@ test('a file that is compressed after its successor has ended, as by the kubelet
   expect((await readOn(log, BEHIND_A)).lines).toEqual(['b', 'c', 'd']);
 });
 
+test('a file from before the first run is not read because the kubelet has compressed it since', async () => {
+  const old = '0.log.20231114-110000';
+  const log = written({ [old]: 'old\n', '0.log': '' });
+  const { place } = await readOn(log, undefined);
+  rmSync(path.join(path.dirname(log), old));
+  const later = {
+    '0.log.20231114-120000': 'a\n',
+    '0.log': 'b\n',
+    [`${old}.gz`]: gzipSync('old\n'),
+  };
+  written(later, path.dirname(log));
+  expect(await readOn(log, place)).toMatchObject({ lines: ['a', 'b'], warnings: [] });
+});
+
 test('a file that was rotated while the clock was ahead is not read again after later rotations', async () => {
   const files = { 'eve.json.3': 'old\n', 'eve.json.2': 'a\n', 'eve.json.1': 'b\n' };
   const log = written({ ...files, 'eve.json': 'c\n' });
