@@ -43,7 +43,7 @@ const batch = (offset: number, count: number, codec: number, body: Buffer): Batc
 const plain = (offset: number, text: string): Batch => batch(offset, 1, NONE, record(text));
 
 /** A broker with these partitions, which cuts each off at its size limit unless that is within its first batch. */
-const open = (partitions: readonly (readonly Batch[])[], version = 11) => {
+const open = (partitions: readonly (readonly Batch[])[], version = 11, aborted = int(4, 0)) => {
   const since = (first: number, bytes: number) => Buffer.alloc(version >= first ? bytes : 0);
   const fetch: Broker['fetch'] = (request) => {
     const parts = request.topics[0]!.partitions.map(({ partition, fetchOffset, maxBytes }) => {
@@ -51,7 +51,7 @@ const open = (partitions: readonly (readonly Batch[])[], version = 11) => {
       const wanted = all.filter(({ end }) => end > Number(fetchOffset)).map(({ bytes }) => bytes);
       const bytes = Buffer.concat(wanted).subarray(0, Math.max(maxBytes, wanted[0]?.length ?? 0));
       const end = int(8, all.at(-1)!.end);
-      const offsets = [end, end, since(5, 8), int(4, 0), since(11, 4)];
+      const offsets = [end, end, since(5, 8), aborted, since(11, 4)];
       return Buffer.concat([int(4, partition), int(2, 0), ...offsets, sized(bytes)]);
     });
     const topic = [int(4, 1), int(2, 1), Buffer.from('t'), int(4, parts.length)];
@@ -79,10 +79,36 @@ const open = (partitions: readonly (readonly Batch[])[], version = 11) => {
   return { from, said, skipped, fetch };
 };
 
+const FIRST = { partition: 0, fetchOffset: '0', maxBytes: MIB };
+const REQUEST = {
+  isolationLevel: 1,
+  ...{ maxWaitTime: 0, minBytes: 1, maxBytes: MIB },
+  topics: [{ topic: 't', partitions: [FIRST] }],
+} as const;
+
 test.for([4, 5, 7, 10, 11])('version %i of the response is understood', async (version) => {
   const packed = batch(1, 2, GZIP, gzipSync(Buffer.concat([record('b'), record('c', 1)])));
   const { from } = open([[plain(0, 'a'), packed], [plain(5, 'd')]], version);
   expect(await from(0, 5)).toEqual({ texts: ['a', 'b', 'c', 'd'], positions: [3, 6] });
+});
+
+test('the flags, the producer and the times in the header of a batch are understood', async () => {
+  const [APPEND_TIME, TRANSACTION, MARKER] = [8, 16, 48];
+  const of = (offset: number, flags: number, producer: number): Batch => {
+    const made = batch(offset, 1, flags, record(String(offset)));
+    Buffer.concat([int(8, 100), int(8, 200), int(8, producer)]).copy(made.bytes, 27);
+    return made;
+  };
+  const log = [
+    of(0, TRANSACTION, 7),
+    of(1, TRANSACTION, 8),
+    of(2, MARKER, 7),
+    of(3, APPEND_TIME, 7),
+  ];
+  const { from, fetch } = open([log], 11, Buffer.concat([int(4, 1), int(8, 7), int(8, 0)]));
+  expect((await from(0)).texts).toEqual(['1', '3']);
+  const { messages } = (await fetch(REQUEST)).responses[0]!.partitions[0]!;
+  expect(messages.map(({ timestamp }) => timestamp)).toEqual(['100', '100', '100', '200']);
 });
 
 /** One literal, repeated to more than 256 MiB. */
@@ -125,12 +151,6 @@ test('a damaged batch is not skipped, because another replica may have it intact
   const { from } = open([[batch(0, 1, GZIP, Buffer.from('no gzip'))]]);
   await expect(from(0)).rejects.toThrow('header');
 });
-
-const FIRST = { partition: 0, fetchOffset: '0', maxBytes: MIB };
-const REQUEST = {
-  ...{ isolationLevel: 1, maxWaitTime: 0, minBytes: 1, maxBytes: MIB },
-  topics: [{ topic: 't', partitions: [FIRST] }],
-} as const;
 
 test('a batch with more records than fit on the stack is read', async () => {
   const count = 130_000;
