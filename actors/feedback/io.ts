@@ -1,11 +1,15 @@
 /** The durable side of feedback: one SQLite file, written before the bus is told that a record is finished. */
 import { join } from 'node:path';
+import { crypto } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';
 import { openStore, type Store } from '#native/store.ts';
+import { hex } from '#proto/bytes.ts';
+import { configHash } from '#proto/genesis.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Io } from '#runtime/actor.ts';
 import { type Bookmark, type Bookmarks, bookmarks } from '#runtime/bus/read-marks.ts';
 import { type AnomalyWriter, anomalyWriter } from './anomaly-writer.ts';
+import { followChain } from './chain-mark.ts';
 import type { FeedbackConfig } from './config.ts';
 import { type EarlyReports, openEarlyReports } from './early-reports.ts';
 import { type Judgements, openJudgements } from './judging/judgements.ts';
@@ -184,6 +188,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
     checked: CHECKED_TABLES,
   });
   const genesis = readGenesis(port.node.genesis);
+  followChain(store, hex(configHash(genesis, crypto)));
   const mirror = await openMirror(store, config.redis, port);
   const marks = bookmarks(store);
   const early = openEarlyReports(store);

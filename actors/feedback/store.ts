@@ -1,5 +1,6 @@
 /** The SQLite file of feedback: its name and its tables. */
 import { LAST_READ_TABLE, READ_MARKS_TABLE } from '#runtime/bus/read-marks.ts';
+import { CHAIN_MARK_TABLE } from './chain-mark.ts';
 import { EARLY_REPORTS_TABLE } from './early-reports.ts';
 import { JUDGEMENTS_TABLE } from './judging/judgements.ts';
 import { CHANGES_TABLE, HARMS_TABLE } from './learning/changes.ts';
@@ -19,6 +20,7 @@ export const CHECKED_TABLES = [
   'threshold_changes',
   'harms',
   'mirror_mark',
+  'chain_mark',
 ] as const;
 
 /** A query uses the index of policies only if it has this very expression. */
@@ -44,4 +46,5 @@ export const MIGRATIONS = [
   TALLIES_TABLE,
   `CREATE INDEX policies_by_height ON policies (acked, ${POLICY_HEIGHT});`,
   LAST_READ_TABLE,
+  CHAIN_MARK_TABLE,
 ];

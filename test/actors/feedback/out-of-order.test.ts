@@ -16,10 +16,10 @@ import { ackAt, anomaly, commit, genesis, id, policy, verdict } from './signed-m
 
 const LATE_MS = 600_000;
 
-const start = async (folder = freshFolder()) => {
+const start = async (folder = freshFolder(), chain = genesis) => {
   const mailbox: Self[] = [];
   const settings = config.parse({});
-  const adapter = await io(settings, portOf<Self>(folder, genesis, mailbox));
+  const adapter = await io(settings, portOf<Self>(folder, chain, mailbox));
   let isOpen = true;
   onTestFinished(async () => (isOpen ? adapter.close?.() : undefined));
   const core = createCore(crypto);
@@ -174,5 +174,25 @@ test.each([
   await save();
   for (const one of [ledger, (await start(await stop())).ledger]) {
     expect([unacked(one), unseenPolicies(one)]).toEqual([0, 0]);
+  }
+});
+
+test('a folder that is kept for a new chain waits for the policies of that chain only', async () => {
+  const old = await start();
+  await old.hear('anomalies', anomaly());
+  for (const height of [1, 500, 600]) {
+    await old.hear('commits', ...[0, 1].map((one) => commit(one, 0, [0, 0], { height })));
+  }
+  await old.hear('policyUpdates', policy);
+  const same = await start(await old.stop());
+  expect([same.ledger.heights.size, unacked(same.ledger)]).toEqual([3, 1]);
+
+  const next = { ...genesis, chainId: 'next' };
+  const { ledger, step, hear, stop, stored } = await start(await same.stop(), next);
+  await step({ kind: 'sweep' });
+  await hear('commits', commit(0, 2), commit(1, 2));
+  expect(await stored()).toMatchObject({ state: 'COMMITTED' });
+  for (const one of [ledger, (await start(await stop(), next)).ledger]) {
+    expect([[...one.heights.keys()], unacked(one), unseenPolicies(one)]).toEqual([[1], 0, 2]);
   }
 });
