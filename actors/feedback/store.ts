@@ -47,4 +47,5 @@ export const MIGRATIONS = [
   `CREATE INDEX policies_by_height ON policies (acked, ${POLICY_HEIGHT});`,
   LAST_READ_TABLE,
   CHAIN_MARK_TABLE,
+  'ALTER TABLE threshold_changes ADD COLUMN configured REAL;',
 ];

@@ -24,6 +24,8 @@ export type Change = {
   readonly cause: string;
   /** The id of the change that this one reverts. */
   readonly reverts: number | null;
+  /** The configured threshold at that time; null if an earlier release made the change. */
+  readonly configured: number | null;
 };
 export type Thresholds = { readonly [T in Threat]: number };
 
@@ -42,7 +44,7 @@ export type Changes = {
   proposals(configured: Thresholds, atMs: number): readonly Proposal[];
   accept(threat: Threat, configured: Thresholds, by: string, atMs: number): Result<Change, string>;
   /** Reverts a change. Earlier verdicts then no longer affect this threshold. */
-  revert(id: number, by: string, atMs: number): Result<Change, string>;
+  revert(id: number, configured: Thresholds, by: string, atMs: number): Result<Change, string>;
 };
 
 export const inForceBy = (changes: readonly Change[], configured: Thresholds): Thresholds => {
@@ -103,15 +105,16 @@ const standingOf = (
   return { before: last?.after ?? 0, isPaused, acceptedMs, said, hurtUntil };
 };
 
+const COLUMNS = 'id, at_ms AS atMs, threat, before, after, cause, reverts, configured';
+
 export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Changes => {
-  const all = store.statement<[], Change>(
-    `SELECT id, at_ms AS atMs, threat, before, after, cause, reverts FROM threshold_changes
-     ORDER BY id`,
-  );
-  const add = store.statement<[number, string, number, number, string, number | null], Change>(
-    `INSERT INTO threshold_changes (at_ms, threat, before, after, cause, reverts)
-     VALUES (?, ?, ?, ?, ?, ?)
-     RETURNING id, at_ms AS atMs, threat, before, after, cause, reverts`,
+  const all = store.statement<[], Change>(`SELECT ${COLUMNS} FROM threshold_changes ORDER BY id`);
+  const add = store.statement<
+    [number, string, number, number, string, number | null, number],
+    Change
+  >(
+    `INSERT INTO threshold_changes (at_ms, threat, before, after, cause, reverts, configured)
+     VALUES (?, ?, ?, ?, ?, ?, ?) RETURNING ${COLUMNS}`,
   );
   const evidence = evidenceIn(store);
 
@@ -128,7 +131,7 @@ export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Ch
       const weighed = nextRaise([...said, ...hurtUntil(acceptedMs)], configured, before);
       if (weighed === undefined || weighed.to > move.to) return undefined;
     }
-    return move && add.get(atMs, threat, before, move.to, move.cause, null);
+    return move && add.get(atMs, threat, before, move.to, move.cause, null, configured);
   };
 
   const propose = (threat: Threat, configured: number, atMs: number): Proposal | undefined => {
@@ -154,9 +157,10 @@ export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Ch
         const proposal = propose(threat, configured[threat], atMs);
         if (proposal === undefined) return err(`no change of ${threat} is proposed`);
         const cause = `${by}${ACCEPTED}${proposal.cause}`;
-        return ok(add.get(atMs, threat, proposal.before, proposal.after, cause, null)!);
+        const { before, after } = proposal;
+        return ok(add.get(atMs, threat, before, after, cause, null, configured[threat])!);
       }),
-    revert: (id, by, atMs) =>
+    revert: (id, configured, by, atMs) =>
       store.transaction(() => {
         const changes = all.all();
         const change = changes.find((one) => one.id === id);
@@ -167,7 +171,8 @@ export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Ch
         const { threat } = change;
         const own = changes.filter((one) => one.threat === threat);
         const [now, to] = [own.at(-1)!.after, raiseWithout(own, newest)];
-        return ok(add.get(atMs, threat, now, to, `${by} has taken back change ${id}`, newest)!);
+        const cause = `${by} has taken back change ${id}`;
+        return ok(add.get(atMs, threat, now, to, cause, newest, configured[threat])!);
       }),
   };
 };

@@ -38,9 +38,12 @@ type Site = {
   readonly loneThreshold: number;
 };
 
-const moveOf = ({ threat, before, after, cause }: Proposal, of: Thresholds): string => {
-  const [from, to] = [before, after].map((raise) => raisedBy(of[threat], raise));
-  return `${threat} ${from} -> ${to}: ${cause}`;
+const moveOf = (move: Proposal & Partial<Change>, of: Thresholds): string => {
+  const { threat, before, after, cause } = move;
+  const configured = move.configured ?? of[threat];
+  const [from, to] = [before, after].map((raise) => raisedBy(configured, raise));
+  const note = configured === of[threat] ? '' : ` (configured then: ${configured})`;
+  return `${threat} ${from} -> ${to}${note}: ${cause}`;
 };
 
 const lineOf = (change: Change, of: Thresholds): string =>
@@ -167,7 +170,7 @@ export const run = async (
     const { changes, configured } = site;
     const by = operatorName();
     if (action === 'revert') {
-      return tell(io, changes.revert(Number(which), by, Date.now()), configured);
+      return tell(io, changes.revert(Number(which), configured, by, Date.now()), configured);
     }
     if (threat === undefined) return show(io, site, siteWords(file, set));
     return tell(io, changes.accept(threat, configured, by, Date.now()), configured);

@@ -108,6 +108,29 @@ test('the command shows each change with its cause, and takes one back for good'
   await host.close();
 });
 
+test('a change is shown with the thresholds of its time, although the setting has changed since', async () => {
+  const folder = freshFolder();
+  const host = await detector(folder, incidents(6));
+  await host.say('wrong', 1);
+  await host.scanAt(2);
+  await host.close();
+  const stricter = { ...ENSEMBLE, config: config.parse({ thresholds: { port_scan: 0.8 } }) };
+  const shown = async (actor: object, ...args: string[]) =>
+    (await detectionAt([actor, FEEDBACK], folder, ...args)).said;
+  const now = await shown(stricter, 'thresholds', 'x.yaml');
+  expect(now).toContain('port_scan    0.82 (configured: 0.8)\n');
+  expect(now).toContain('port_scan 0.7 -> 0.72 (configured then: 0.7): at 0.74, 6 wrong');
+  expect(await shown(stricter, 'revert', 'x.yaml', '1')).toContain('port_scan 0.82 -> 0.8: ');
+  expect(await shown(ENSEMBLE, 'thresholds', 'x.yaml')).toMatch(
+    /0\.7 -> 0\.72: .*\n.* 0\.82 -> 0\.8 \(configured then: 0\.8\): /,
+  );
+  // An earlier release did not store the setting.
+  const store = openStore(join(folder, 'feedback', STORE_FILE), { migrations: MIGRATIONS });
+  store.statement('UPDATE threshold_changes SET configured = NULL').run();
+  store.close();
+  expect(await shown(ENSEMBLE, 'thresholds', 'x.yaml')).toContain('port_scan 0.72 -> 0.7: ');
+});
+
 test('a threshold that is lowered names the right incidents that it would lose', async () => {
   const folder = freshFolder();
   const host = await detector(folder, incidents(6));
@@ -224,7 +247,7 @@ test('a report of harm that arrives again does not bring back a proposal that wa
   const store = openStore(join(folder, 'feedback', STORE_FILE), { migrations: MIGRATIONS });
   const changes = openChanges(store);
   expect(changes.accept('port_scan', thresholds, 'anna', 2).ok).toBe(true);
-  expect(changes.revert(1, 'anna', 3).ok).toBe(true);
+  expect(changes.revert(1, thresholds, 'anna', 3).ok).toBe(true);
   await host.hurt(ids, 4);
   expect(changes.proposals(thresholds, 2 * DAY_MS)).toEqual([]);
   store.close();
