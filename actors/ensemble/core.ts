@@ -36,6 +36,7 @@ import {
   isEmpty,
   newOutbox,
   type Outbox,
+  pruneIds,
   unsend,
 } from './outbox.ts';
 import { ENGINES, type Engine, type ensemble } from './protocol.ts';
@@ -315,6 +316,7 @@ const onPublished = (
 ): void => {
   if (message.epoch !== state.epoch) return;
   const { seq, id, outcome } = message;
+  pruneIds(state.outbox, state.deciding);
   if (!answered(state.outbox, seq, id, outcome !== 'dropped')) return;
   send(state, fx);
   settle(state, fx);

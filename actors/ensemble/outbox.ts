@@ -5,8 +5,9 @@
  */
 
 import type { signer } from '#actors/signer/protocol.ts';
-import { clear, type Lru, newLru, peek, put, touch } from '#proto/lru.ts';
+import { clear, type Lru, newLru, peek, put, remove, sizeOf, touch } from '#proto/lru.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
+import type { Deciding } from './decide.ts';
 import { payloadBytes, type Telling } from './evidence.ts';
 
 type Waiting = {
@@ -107,6 +108,18 @@ export const answered = (outbox: Outbox, seq: number, id: string, kept: boolean)
     if (first !== undefined) touch(outbox.ids, report.incident, first, outbox.idsMax);
   }
   return true;
+};
+
+/**
+ * Once the table of ids is full, removes those that no report will cite. Eviction by age would take the ids of lasting incidents,
+ * which are updated only every few minutes.
+ */
+export const pruneIds = ({ ids, idsMax, bySeq }: Outbox, { incidents, growth }: Deciding): void => {
+  if (sizeOf(ids) < idsMax) return;
+  const needed = new Set(incidents.open.values.map(({ number }) => number));
+  for (const { decision } of growth.values()) needed.add(decision.incident.number);
+  for (const { report } of bySeq.values()) needed.add(report.incident);
+  for (const incident of ids.keys.filter((one) => !needed.has(one))) remove(ids, incident);
 };
 
 /** The newest batch, at most `decidedSeq`, up to which every detection has been answered. */

@@ -128,6 +128,28 @@ test('an incident that lasts cites its first telling, however many others are re
   }
 });
 
+test('an incident that is remembered cites its first telling, however many come and go between two of its own', () => {
+  const h = host({ incidentsMax: 16 });
+  const [lasting, passing] = [windowOf(A), windowOf(A)];
+  let seq = 0;
+  const detections = (window: Uint8Array) => {
+    seq += 1;
+    h.batch(seq, window);
+    h.abstains('math', seq);
+    h.abstains('ml', seq);
+    const all = told(h.says('rules', seq, 0.99), 'signer');
+    for (const one of all) h.step(published(Number(one.seq), `id-${one.seq}`));
+    return all;
+  };
+  for (let other = 0; other < 70; other += 1) {
+    expect(detections(lasting)).toHaveLength(other === 0 ? 1 : 0);
+    WINDOW.address.address(recordsOf(passing), 0).set([9, other], 14);
+    expect(detections(passing)).toHaveLength(1);
+  }
+  expect(detections(windowOf(A, 1_000)).map(payloadOf)).toMatchObject([{ previous: 'id-1' }]);
+  expect(sizeOf(h.state.outbox.ids)).toBeLessThanOrEqual(32);
+});
+
 /** One batch with the scans of so many hosts; returns what it led to. */
 const scansAtOnce = (h: Host, hosts: number): Recorded[] => {
   const one = windowOf(A);
