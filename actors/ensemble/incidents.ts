@@ -20,9 +20,9 @@ type Newest = {
 export type Incidents = {
   readonly open: CrowdedLru<Incident>;
   /** When an address was last part of an incident with a specific threat, in ms of capture time. */
-  readonly named: Lru<string, number>;
-  /** By target, the key of the newest single-source flood. */
-  readonly lone: Lru<string, string>;
+  readonly named: CrowdedLru<number>;
+  /** By target, the key of the newest single-source flood, and when it was last sighted. */
+  readonly lone: CrowdedLru<{ readonly key: string; readonly lastMs: number }>;
   /** The targets of scans and password guessing that did not fit in their incident, by `furtherKey`. */
   readonly further: Lru<string, true>;
   readonly limits: RateLimits;
@@ -34,8 +34,8 @@ export type Incidents = {
 };
 export const newIncidents = (): Incidents => ({
   open: newCrowdedLru(),
-  named: newLru(),
-  lone: newLru(),
+  named: newCrowdedLru(),
+  lone: newCrowdedLru(),
   further: newLru(),
   limits: newCrowdedLru(),
   begun: 0,
@@ -80,7 +80,7 @@ export const floodKeysOf = ({ lone }: Incidents, subject: Subject): readonly str
     own,
     ...others,
     ofFew,
-    peek(lone, subject.target) ?? ofFew,
+    peek(lone, subject.target)?.key ?? ofFew,
     incidentKeys('ddos', subject).own,
   ];
 };
@@ -115,11 +115,14 @@ export const isFlooding = (
   return subject.firstMs > flood.toldMs && gapMs(flood, subject) <= config.coolDownS * 1000;
 };
 
+const isRecent = (config: EnsembleConfig, atMs: number, { lastMs }: Subject): boolean =>
+  Math.abs(lastMs - atMs) <= config.coolDownS * 1000;
+
 /** A host in an incident with a specific threat is not also reported as a generic anomaly. */
 const isNamed = (config: EnsembleConfig, incidents: Incidents, subject: Subject): boolean =>
   [subject.source, subject.target].some((address) => {
     const atMs = peek(incidents.named, address);
-    return atMs !== undefined && Math.abs(subject.lastMs - atMs) <= config.coolDownS * 1000;
+    return atMs !== undefined && isRecent(config, atMs, subject);
   });
 
 /**
@@ -224,10 +227,12 @@ const keysOf = (
   if (vote.threat !== 'dos' || subject.kind === 'flow') return keys;
   const { source, target } = subject;
   if (source !== '' && target !== '') {
-    touch(incidents.lone, target, keys.own, config.incidentsMax);
+    const flood = { key: keys.own, lastMs: subject.lastMs };
+    const goesOn = ({ lastMs }: typeof flood): boolean => isRecent(config, lastMs, subject);
+    admit(incidents.lone, target, flood, config.incidentsMax, goesOn);
     return keys;
   }
-  const lone = peek(incidents.lone, target);
+  const lone = peek(incidents.lone, target)?.key;
   const known = lone === undefined ? undefined : peek(incidents.open, lone);
   // The drop of one source does not end a flood that others take part in.
   const hasOthers = known?.toldDroppable === true && soleName(known.sources) === '';
@@ -235,11 +240,12 @@ const keysOf = (
   return lone === undefined || hasOthers || hasEnded ? keys : { own: lone, others: keys.others };
 };
 
-/** Records that both addresses are part of an incident with a specific threat. */
+/** Records that both addresses are part of an incident with a specific threat. The table has room for two for each incident. */
 const name = (config: EnsembleConfig, incidents: Incidents, subject: Subject): void => {
   const { source, target, lastMs } = subject;
-  if (source !== '') touch(incidents.named, source, lastMs, config.incidentsMax);
-  if (target !== '') touch(incidents.named, target, lastMs, config.incidentsMax);
+  const goesOn = (atMs: number): boolean => isRecent(config, atMs, subject);
+  if (source !== '') admit(incidents.named, source, lastMs, 2 * config.incidentsMax, goesOn);
+  if (target !== '') admit(incidents.named, target, lastMs, 2 * config.incidentsMax, goesOn);
 };
 
 /** Adds a sighting, and returns the incident if a report is due. */

@@ -9,11 +9,18 @@ import type { Threat } from '#proto/threats.ts';
 const MAX = 200;
 const settings = config.parse({ incidentsMax: MAX, growthFactor: 1_000 });
 
-type Attacks = { threat: Threat; kind: Subject['kind']; count: number; name?: string };
+type Attacks = {
+  threat: Threat;
+  kind: Subject['kind'];
+  count: number;
+  name?: string;
+  /** From the second second on, the target's window, which names no source, comes first and is taken for this. */
+  echo?: Threat;
+};
 
 /** Sights each attack once a second, and returns the number of reports in each second. */
 const reported = (incidents: Incidents, attacks: Attacks, fromS: number, seconds: number) => {
-  const { threat, kind, count, name = 'host' } = attacks;
+  const { threat, kind, count, name = 'host', echo } = attacks;
   const vote = { threat, confidence: 0.9, threshold: 0.7, publish: true, voices: [] };
   return Array.from({ length: seconds }, (_, second) => {
     const firstMs = (fromS + second) * 1000;
@@ -24,6 +31,10 @@ const reported = (incidents: Incidents, attacks: Attacks, fromS: number, seconds
         ...{ protocol: 'tcp', firstMs, lastMs: firstMs + 999, flows: 1, packets: 10, bytes: 400 },
         proof: { handshakeShare: 0, probes: 0, authSessions: 0 },
       };
+      if (echo !== undefined && second > 0) {
+        const seen = { subject: { ...subject, source: '' }, vote: { ...vote, threat: echo } };
+        sight(settings, incidents, { ...seen, severity: 4 });
+      }
       if (sight(settings, incidents, { subject, vote, severity: 4 }) !== undefined) reports += 1;
     }
     return reports;
@@ -64,3 +75,19 @@ test.each([
   });
   expect(reports.slice(10)).toEqual([0, 0, 0, 0, 20]);
 });
+
+test.each([
+  ['port_scan', 'anomaly'],
+  ['dos', 'dos'],
+] as const)(
+  'the target of %s is not reported as another %s, except for a surplus',
+  (threat, echo) => {
+    const begun = (count: number): number => {
+      const incidents = newIncidents();
+      reported(incidents, { threat, echo, kind: 'window', count }, 0, 10);
+      return incidents.begun;
+    };
+    expect(begun(MAX)).toBe(MAX);
+    expect(begun(MAX + 4)).toBeLessThan(3 * MAX);
+  },
+);
