@@ -56,7 +56,7 @@ export const config = z.strictObject({
     .min(16)
     .max(262_144)
     .default(4_096)
-    .describe('Hosts whose habits are remembered; the least recently seen one is evicted'),
+    .describe('Hosts whose habits are remembered; beyond that, some are evicted and learned anew'),
   habitPairsMax: z
     .int()
     .min(64)

@@ -1,4 +1,5 @@
 /** What is remembered of each host that initiates conversations, and of the other hosts that contact its peers. */
+import { admit, type CrowdedLru, newCrowdedLru } from '#proto/crowded-lru.ts';
 import { evict, type Lru, newLru, peek, remove, sizeOf, touch } from '#proto/lru.ts';
 import { type Clock, newClock, watchedAt, watchedNow } from './clock.ts';
 
@@ -54,7 +55,7 @@ export const SUSPICIONS = [
 export type Suspicion = (typeof SUSPICIONS)[number];
 
 export type Hosts = {
-  readonly known: Lru<string, Host>;
+  readonly known: CrowdedLru<Host>;
   /** By external address or network, the hosts that contact it, at most AUDIENCE_MAX. */
   readonly audiences: Lru<string, string[]>;
   /** Audiences of several hosts that were evicted: a flood of names or addresses must not make every service rare. */
@@ -66,7 +67,7 @@ export type Hosts = {
 };
 
 export const newHosts = (sizeMax: number): Hosts => ({
-  known: newLru(),
+  known: newCrowdedLru(),
   audiences: newLru(),
   popular: newLru(),
   clock: newClock(),
@@ -95,6 +96,9 @@ const age = (host: Host, nowS: number): void => {
   }
 };
 
+/** A host that was seen within this time is likely to return. */
+const ACTIVE_S = 3_600;
+
 export const hostAt = ({ known, clock, sizeMax }: Hosts, key: string, atS: number): Host => {
   const host: Host = peek(known, key) ?? {
     ...{ sinceS: watchedAt(clock, atS), polls: new Map() },
@@ -102,8 +106,9 @@ export const hostAt = ({ known, clock, sizeMax }: Hosts, key: string, atS: numbe
     ...{ suspectS: 0, suspectFor: 'nothing', administers: new Map() },
     ...{ answersNames: false, sought: { sinceS: atS, found: [], lost: [] } },
   };
-  age(host, watchedAt(clock, clock.nowS || atS));
-  touch(known, key, host, sizeMax);
+  const nowS = watchedAt(clock, clock.nowS || atS);
+  age(host, nowS);
+  admit(known, key, host, sizeMax, ({ seenS = 0 }) => nowS - seenS <= ACTIVE_S);
   return host;
 };
 

@@ -31,11 +31,13 @@ const dateControllers = ({ home, hosts: { clock } }: Habits): void => {
 export const upgraded = (config: MathConfig, saved: Habits): Habits => {
   const empty = newHabits(config);
   convertMaps(saved, empty);
+  const usedAt = saved.hosts.known.keys.map(() => 0);
+  const known = { ...empty.hosts.known, ...{ usedAt }, ...saved.hosts.known };
   const habits = {
     ...empty,
     ...saved,
     home: { ...empty.home, ...saved.home },
-    hosts: { ...empty.hosts, ...{ clock: newClock(saved.newestS) }, ...saved.hosts },
+    hosts: { ...empty.hosts, ...{ clock: newClock(saved.newestS) }, ...saved.hosts, known },
     thefts: { ...empty.thefts, ...saved.thefts },
   };
   dateControllers(habits);

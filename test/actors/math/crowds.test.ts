@@ -102,3 +102,16 @@ test('a mail server is not accused for the made-up senders of spam', () => {
   expect(foundIn(delivery, ...lookups)).toEqual([]);
   expect(foundIn(delivery, ...lookups.filter(({ name }) => !name))).toEqual(['habit.lostDomains']);
 });
+
+test('with a few hosts too many that take turns, the beacons of most are still found', () => {
+  const settings = config.parse({ habitHostsMax: 32 });
+  const flows = Array.from({ length: 34 }, (_, k) => {
+    const from = `10.0.0.${k + 1}`;
+    const browsing = calls(50, 300, { from, to: FIRST_SEEN.to, down: 90_000 }, k);
+    return [...browsing, ...calls(25, 300, { from, to: `203.${k}.113.9` }, 7_200.5 + k)];
+  })
+    .flat()
+    .toSorted((a, b) => a.atS - b.atS);
+  const found = judgeHabits(settings, newHabits(settings), batchOf(flows));
+  expect(new Set(found.map(({ subject }) => flows[subject]!.from)).size).toBeGreaterThan(27);
+});
