@@ -8,6 +8,15 @@ export const WEB_PORTS: ReadonlySet<number> = new Set([
 /** The web ports that use TLS. */
 export const TLS_WEB_PORTS: ReadonlySet<number> = new Set([443, 8443]);
 
+/**
+ * Ports where TLS carries something other than HTTP: mail, DNS, MQTT and AMQP, and then SQL Server, MySQL, PostgreSQL, Redis, PgBouncer,
+ * Cassandra and MongoDB.
+ */
+export const NON_WEB_PORTS: ReadonlySet<number> = new Set([
+  ...[25, 110, 143, 465, 587, 993, 995, 853, 8883, 5671],
+  ...[1433, 3306, 5432, 6379, 6380, 6432, 9042, 27017],
+]);
+
 /** Mail and web ports, where client programs keep retrying an outdated password. */
 export const FORGETFUL_PORTS: ReadonlySet<number> = new Set([
   ...[25, 80, 110, 143, 443, 465, 587, 993, 995, 5222, 8080, 8443],

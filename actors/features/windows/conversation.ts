@@ -74,6 +74,8 @@ export const E = {
   shortestAnswer: 11,
   /** UDP reuses the word, through `weights`, for the lowest weight of any datagram so far; 0 = none yet. */
   lightest: 11,
+  /** TLS to a service other than the web reuses the word for the number of the client's turns. */
+  turns: 11,
   firstSecond: 12,
   /** The total weight of the unanswered datagrams (datagrams.ts). It is a fraction, so it is accessed through `weights`. */
   unheard: 13,

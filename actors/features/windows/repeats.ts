@@ -67,7 +67,7 @@ const endsInRun = ({ asked, answerBytes }: Run, turn: Turn): boolean =>
 /** Follows a packet of a conversation that the client has begun. */
 export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   // A spoofing sender can fake responses through its acknowledgement numbers.
-  if (!turn.isProven || !isWeb(turn)) return;
+  if (!turn.isProven || !isWeb(turn) || turn.isServiceCall) return;
   age(repeats, p.second);
   const { requests } = repeats;
   if (turn.asked) extend(requests, p.payloadBytes + turn.continuedBytes, turn.readBytes);

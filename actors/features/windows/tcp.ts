@@ -1,5 +1,6 @@
 /** Updates a known TCP conversation with its next segment. */
 import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
+import { NON_WEB_PORTS } from '#proto/service-ports.ts';
 import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
 import { type Connections, E, HALF_BITS, LOW_HALF, REFUSALS_MAX, STATE } from './conversation.ts';
 import type { Segment } from './segment.ts';
@@ -211,6 +212,16 @@ const measureRequest = ({ turn, words }: Connections, at: number, p: Segment): v
   words[at + E.continued] = turn.asked ? word & LOW_HALF : word + (p.payloadBytes << HALF_BITS);
 };
 
+/** Enough for a TLS handshake and a login. These turns count on every port, because a flood of them costs any server dearly. */
+const OPENING_TURNS = 8;
+
+/** TLS hides the protocol, so only the port tells the queries to a database from web requests. */
+const countServiceTurn = ({ turn, words }: Connections, at: number, p: Segment): void => {
+  if (words[at + E.speech] !== SPEECH.secret || !NON_WEB_PORTS.has(p.destinationPort)) return;
+  words[at + E.turns] = words[at + E.turns]! + 1;
+  turn.isServiceCall = words[at + E.turns]! > OPENING_TURNS;
+};
+
 /** Follows the payload of both sides, to find requests and refused logins. */
 const listen = (table: Connections, at: number, p: Segment): void => {
   if (p.payloadBytes === 0) return;
@@ -226,6 +237,7 @@ const listen = (table: Connections, at: number, p: Segment): void => {
       table.words[at + E.hello] = Math.min(LOW_HALF, p.payloadBytes);
     }
     measureRequest(table, at, p);
+    if (turn.asked) countServiceTurn(table, at, p);
     if (p.speech === SPEECH.webRequest) {
       if ((p.webMarks & PACKET_MARK.parts) !== 0) turn.stalled = true;
       if ((p.webMarks & PACKET_MARK.passedOn) !== 0) turn.pages = -1;

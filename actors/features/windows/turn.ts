@@ -36,6 +36,8 @@ export type Turn = {
   isOvertaken: boolean;
   /** The packet begins a request: it is the initiator's first payload, or its first after a response. */
   asked: boolean;
+  /** Qualifies `asked`: it follows the handshake and the login of a TLS session with a service other than the web. */
+  isServiceCall: boolean;
   /** The size of the response that preceded this request. */
   readBytes: number;
   /** The size of the previous request without its first segment, modulo 65,536. */
@@ -104,6 +106,7 @@ export const newTurn = (): Turn => ({
   engaged: false,
   isOvertaken: false,
   asked: false,
+  isServiceCall: false,
   readBytes: 0,
   continuedBytes: 0,
   stalled: false,
@@ -139,6 +142,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
+  turn.isServiceCall = false;
   turn.continuedBytes = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };
@@ -154,4 +158,7 @@ export const isWeb = ({ speech }: Turn): boolean =>
 const CONTROL_BYTES_MAX = 31;
 
 export const isRequest = (turn: Turn, payloadBytes: number): boolean =>
-  turn.asked && isWeb(turn) && (turn.speech !== SPEECH.secret || payloadBytes > CONTROL_BYTES_MAX);
+  turn.asked &&
+  !turn.isServiceCall &&
+  isWeb(turn) &&
+  (turn.speech !== SPEECH.secret || payloadBytes > CONTROL_BYTES_MAX);

@@ -7,6 +7,7 @@ import { type Split, seedOf } from '../scenarios.ts';
 import { ATTACK_TOOL_TRIALS } from './attack-tools.ts';
 import { ATTACK_TRIALS } from './attacks.ts';
 import { BURST_TRIALS } from './bursts.ts';
+import { BUSY_TRIALS } from './busy-clients.ts';
 import { CHORE_TRIALS } from './chores.ts';
 import { FORGED_TRIALS } from './forged.ts';
 import { TOOL_TRIALS } from './load-tools.ts';
@@ -29,6 +30,7 @@ export const TRIALS: readonly Trial[] = [
   ...SHARED_TRIALS,
   ...CHORE_TRIALS,
   ...BURST_TRIALS,
+  ...BUSY_TRIALS,
   ...UPKEEP_TRIALS,
   ...PATIENT_TRIALS,
 ];

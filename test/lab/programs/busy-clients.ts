@@ -1,0 +1,124 @@
+/** External clients that make hundreds of exchanges a second over TLS, with services other than the web. */
+import { appendFileSync } from 'node:fs';
+import { makeCertificates } from '#test/kit/servers/certificates.ts';
+import { chore } from './chores.ts';
+import {
+  DOMAIN,
+  mosquitto,
+  PASSWORD,
+  postgres,
+  redis,
+  type Service,
+  USER,
+  write,
+} from './services.ts';
+import { SERVER, type Site } from './site.ts';
+import { madeUp, type Trial } from './trial.ts';
+
+const WORK_S = 12;
+
+/** The key and the certificate of the server in one file, which belongs to USER because PostgreSQL insists on that. */
+const keystoreOf = async (site: Site): Promise<string> => {
+  const { keystore } = await makeCertificates(site.folder);
+  await site.servers.succeed(['chown', USER, keystore]);
+  return keystore;
+};
+
+/** The same server with more arguments. */
+const withTls = (
+  service: Service,
+  usual: number,
+  more: (keystore: string, port: number) => readonly string[],
+): Service => ({
+  port: usual,
+  programs: [...service.programs, 'openssl'],
+  prepare: async (site, port) => [
+    ...(await service.prepare(site, port)),
+    ...more(await keystoreOf(site), port),
+  ],
+});
+
+const postgresTls = withTls(postgres, 5432, (keystore) => [
+  ...['--ssl=on', `--ssl_cert_file=${keystore}`, `--ssl_key_file=${keystore}`],
+]);
+
+const redisTls = withTls(redis, 6380, (keystore, port) => [
+  ...['--port', '0', '--tls-port', `${port}`, '--tls-auth-clients', 'no'],
+  ...['--tls-cert-file', keystore, '--tls-key-file', keystore],
+]);
+
+const mosquittoTls: Service = {
+  port: 8883,
+  programs: [...mosquitto.programs, 'openssl'],
+  prepare: async (site, port) => {
+    const [words, keystore] = [await mosquitto.prepare(site, port), await keystoreOf(site)];
+    appendFileSync(words.at(-1)!, `certfile ${keystore}\nkeyfile ${keystore}\n`);
+    return words;
+  },
+};
+
+/** It gives one address for every name below DOMAIN. */
+const unbound: Service = {
+  port: 853,
+  programs: ['unbound', 'openssl'],
+  prepare: async (site, port) => {
+    const keystore = await keystoreOf(site);
+    const lines = [
+      ...['server:', `interface: ${SERVER}@${port}`, 'access-control: 0.0.0.0/0 allow'],
+      ...['username: ""', 'chroot: ""', 'pidfile: ""', 'use-syslog: no'],
+      ...[`tls-service-key: ${keystore}`, `tls-service-pem: ${keystore}`],
+      ...[`local-zone: ${DOMAIN} redirect`, `local-data: "${DOMAIN} A ${SERVER}"`],
+    ];
+    return ['unbound', '-d', '-c', write(site, 'unbound.conf', `${lines.join('\n')}\n`)];
+  },
+};
+
+type Client = (site: Site, perSecond: number, port: number) => readonly string[];
+
+const pgbench: Client = (site, perSecond, port) => {
+  const script = write(site, 'query.sql', '\\set id random(100000, 999999)\nSELECT :id;\n');
+  return [
+    ...['pgbench', '-n', '-f', script, '-c', `${site.rng.between(1, 20)}`],
+    ...['-R', `${perSecond}`, '-T', `${WORK_S}`],
+    `postgres://${USER}:${PASSWORD}@${SERVER}:${port}/postgres?sslmode=require`,
+  ];
+};
+
+const redisCli: Client = (site, perSecond, port) => [
+  ...['redis-cli', '-e', '-h', SERVER, '-p', `${port}`, '-a', PASSWORD],
+  ...['--tls', '--insecure'],
+  ...['-r', `${WORK_S * perSecond}`, '-i', `${1 / perSecond}`, 'rpop', madeUp(site, 6, 30)],
+];
+
+const mosquittoPub: Client = (site, perSecond, port) => [
+  ...['mosquitto_pub', '-h', SERVER, '-p', `${port}`, '-u', USER, '-P', PASSWORD, '-q', '1'],
+  ...['--cafile', 'ca.pem', '--insecure'],
+  ...['--repeat', `${WORK_S * perSecond}`, '--repeat-delay', `${1 / perSecond}`],
+  ...['-t', 'readings', '-m', madeUp(site, 10, 200)],
+];
+
+const PADDING_OPTION = 12;
+
+/** dnsperf adds the same padding to every query, so only names of one length give queries of one size, as RFC 8467 has them. */
+const dnsperf: Client = (site, perSecond, port) => {
+  const names = Array.from({ length: 500 }, () => `${madeUp(site, 8, 8)}.${DOMAIN} A\n`);
+  return [
+    ...['dnsperf', '-s', SERVER, '-p', `${port}`, '-m', 'dot'],
+    ...['-d', write(site, 'names', names.join('')), '-E', `${PADDING_OPTION}:${'00'.repeat(74)}`],
+    ...['-Q', `${perSecond}`, '-l', `${WORK_S}`],
+  ];
+};
+
+const busy = (program: string, client: Client, service: Service): Trial =>
+  chore(`busy-${program.replace('_', '-')}-tls`, [program], [service], (site) => {
+    const words = client(site, site.rng.between(100, 600), service.port);
+    const host = site.host('outside');
+    return () => host.succeed(words);
+  });
+
+export const BUSY_TRIALS: readonly Trial[] = [
+  busy('pgbench', pgbench, postgresTls),
+  busy('redis-cli', redisCli, redisTls),
+  busy('mosquitto_pub', mosquittoPub, mosquittoTls),
+  busy('dnsperf', dnsperf, unbound),
+];
