@@ -15,6 +15,22 @@ export const HOST_UNSEEN = 'host-unseen';
 /** The reason begins like this if it is a removal that has failed. The code is the firewall's, as for a policy that has failed. */
 export const NOT_REMOVED = 'not removed: ';
 
+/** The reason for every code of a proof that does not verify. */
+export const INVALID_PROOF = 'the commit proof is invalid';
+
+/** The codes of `verifyControl`, and that of a replayed proof. */
+const OF_MESSAGES: ReadonlySet<string> = new Set([
+  ...['too-large', 'malformed', 'bad-structure', 'producer-mismatch', 'bad-signature'],
+  ...['unknown-producer', 'content-hash', 'proof-old'],
+]);
+
+/**
+ * Whether an agent has refused a message, and not the policy that it names. Whoever can write to the bus can cause that for any
+ * policy, so it never replaces what is known of the policy.
+ */
+export const isOfBadCopy = (code: string, reason: string): boolean =>
+  OF_MESSAGES.has(code) || reason === INVALID_PROOF;
+
 export type Holder = 'approval' | 'host' | 'brake';
 
 const HOLDERS: ReadonlyMap<string, Holder> = new Map([

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { crypto } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';
 import { openStore, type Store } from '#native/store.ts';
+import { isOfBadCopy } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
 import { configHash } from '#proto/genesis.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
@@ -78,6 +79,9 @@ const writer = (store: Store, marks: Bookmarks, anomalies: AnomalyWriter) => {
     `INSERT INTO acks VALUES (?, ?, ?, ?) ON CONFLICT (policy, agent) DO UPDATE SET
      heard_ms = excluded.heard_ms, body = excluded.body`,
   );
+  const firstAck = store.statement<[string, string, number, string]>(
+    'INSERT OR IGNORE INTO acks VALUES (?, ?, ?, ?)',
+  );
   const forget = store.statement<[number]>('DELETE FROM acks WHERE heard_ms < ?');
   // A repeated report keeps the time of the first, or it would count as new evidence after a revert.
   const harm = store.statement<[string, number]>('INSERT OR IGNORE INTO harms VALUES (?, ?)');
@@ -93,7 +97,8 @@ const writer = (store: Store, marks: Bookmarks, anomalies: AnomalyWriter) => {
       const acks = [...changes.policies.values()].flatMap(policy);
       for (const word of changes.acks.values()) {
         const { policy: id, key, agent, heardAtMs } = word;
-        ack.run(id, `${key} ${agent}`, heardAtMs, JSON.stringify(word));
+        const write = isOfBadCopy(word.code, word.reason) ? firstAck : ack;
+        write.run(id, `${key} ${agent}`, heardAtMs, JSON.stringify(word));
         forget.run(heardAtMs - ACKS_KEPT_MS);
       }
       for (const [id, heardAtMs] of changes.harms) harm.run(id, heardAtMs);

@@ -2,7 +2,7 @@
  * The in-memory state of feedback: anomalies without a final state, the validators' reports on blocks, and policies that await an
  * acknowledgement. The module does no I/O, and collects all changes for the caller to store.
  */
-import { NOT_CANARY } from '#proto/ack-codes.ts';
+import { isOfBadCopy, NOT_CANARY } from '#proto/ack-codes.ts';
 import { type Lru, newLru, peek, put } from '#proto/lru.ts';
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { type Anomaly, believersNeeded, isTerminal, type Report, report } from './lifecycle.ts';
@@ -201,17 +201,17 @@ export const sawPolicy = (ledger: Ledger, id: string, height: number, atMs: numb
 };
 
 /**
- * Records an acknowledgement, even if its policy has not arrived yet. The newest one counts, except that NOT_CANARY never replaces
- * another: an agent that the policy is not meant for knows nothing about the other agents.
+ * Records an acknowledgement, even if its policy has not arrived yet. The newest one counts, with two exceptions: the refusal of a bad
+ * copy, and NOT_CANARY, because an agent that the policy is not meant for knows nothing about the other agents.
  */
 export const sawAck = (
   ledger: Ledger,
   id: string,
-  { result, errorCode }: Pick<PolicyAckEvent, 'result' | 'errorCode'>,
+  { result, errorCode, reason }: Pick<PolicyAckEvent, 'result' | 'errorCode' | 'reason'>,
   atMs: number,
 ): void => {
   const track = ledger.policies.get(id) ?? { id, height: 0, seenAtMs: atMs, acked: '' };
-  if (track.acked !== '' && errorCode === NOT_CANARY) return;
+  if (track.acked !== '' && (errorCode === NOT_CANARY || isOfBadCopy(errorCode, reason))) return;
   track.acked = result;
   ledger.policies.set(id, track);
   ledger.changes.policies.set(id, track);

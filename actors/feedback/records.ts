@@ -1,6 +1,6 @@
 /** Applies each record of the bus to feedback's state, after checking its signature and its sender's role. */
 
-import { HARMS_CLIENTS } from '#proto/ack-codes.ts';
+import { HARMS_CLIENTS, isOfBadCopy } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
 import { holds } from '#proto/lru.ts';
 import { rolesBy } from '#proto/roles.ts';
@@ -183,9 +183,12 @@ const acknowledged = (state: State, record: BusRecord, fx: Fx, atMs: number): vo
   const { controllerInstance: agent, errorCode: code, reason } = event;
   // An agent that does not send `ackedAtMs` reports only whole seconds.
   const ackedAtMs = event.ackedAtMs || event.ackedAt * MS_PER_S;
-  state.ledger.changes.acks.set(`${policyId} ${key} ${agent}`, {
-    ...{ policy: policyId, key, agent, result, code, reason, atMs: ackedAtMs, heardAtMs: atMs },
-  });
+  const [{ acks }, place] = [state.ledger.changes, `${policyId} ${key} ${agent}`];
+  if (!acks.has(place) || !isOfBadCopy(code, reason)) {
+    acks.set(place, {
+      ...{ policy: policyId, key, agent, result, code, reason, atMs: ackedAtMs, heardAtMs: atMs },
+    });
+  }
   if (code === HARMS_CLIENTS && event.sourceEventId !== '') {
     state.ledger.changes.harms.set(event.sourceEventId, atMs);
   }

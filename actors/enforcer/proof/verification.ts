@@ -4,6 +4,8 @@
  * the bytes, so any thread can compute it. Whether the agent then enforces the policy is decided in
  * `guardrails/verdict.ts`. Each refusal has a code, which the acknowledgement carries.
  */
+
+import { INVALID_PROOF } from '#proto/ack-codes.ts';
 import { hex, utf8Lent } from '#proto/bytes.ts';
 import { provenPolicy } from '#proto/commit-proof.ts';
 import type { Committee } from '#proto/consensus/committee.ts';
@@ -90,7 +92,7 @@ export const updateVerifier = (
     const ruleHash = hex(event.ruleHash);
     const proven = proofs(event.commitProof, event);
     if (!proven.ok) {
-      return refusal(id, `proof-${proven.error}`, 'the commit proof is invalid', ruleHash);
+      return refusal(id, `proof-${proven.error}`, INVALID_PROOF, ruleHash);
     }
     const policy = provenPolicy(proven.value);
     const { height, committedMs, expiresMs, anomaly, rule: text } = policy;

@@ -3,6 +3,7 @@ import { config } from '#actors/feedback/config.ts';
 import { createCore } from '#actors/feedback/core.ts';
 import type { Commands, HeardTopic, Self } from '#actors/feedback/state.ts';
 import { crypto } from '#native/crypto.ts';
+import { INVALID_PROOF } from '#proto/ack-codes.ts';
 import { hex, utf8 } from '#proto/bytes.ts';
 import { holds } from '#proto/lru.ts';
 import { err, ok } from '#proto/result.ts';
@@ -221,6 +222,18 @@ test('the word of an agent is kept under its key and name, a forged one is not',
       ...{ code: '', reason: 'noop', atMs: 1, heardAtMs: 10 },
     },
   ]);
+});
+
+test.each([
+  ['bad-signature', 'does not verify', 'applied'],
+  ['proof-chain', INVALID_PROOF, 'applied'],
+  ['proof-chain', 'it is older than the genesis', 'failed'],
+  ['not-verified', '', 'failed'],
+])('after %s (%s) an applied policy counts as %s', (errorCode, reason, result) => {
+  hear('policyAcks', [ackAt(1), ackAt(0, { result: 'failed', errorCode, reason })]);
+  const { changes, policies } = state.ledger;
+  expect([...changes.acks.values()]).toMatchObject([{ result }]);
+  expect([...policies.values()]).toMatchObject([{ acked: result }]);
 });
 
 test('an incident is remembered whose policy an agent has taken back for the sake of clients', () => {

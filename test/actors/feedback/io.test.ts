@@ -48,8 +48,14 @@ test('the newest word of each agent on a policy is kept, for two weeks', async (
   storeOfRelease(folder, { id: 'a' });
 
   const adapter = await open();
-  const hear = async (policy: string, agent: string, result: string, heardAtMs: number) => {
-    const word = { ...{ policy, key: 'ab', agent, result, code: '' }, reason: '', heardAtMs };
+  const hear = async (
+    policy: string,
+    agent: string,
+    result: string,
+    heardAtMs: number,
+    code = '',
+  ) => {
+    const word = { ...{ policy, key: 'ab', agent, result, code }, reason: '', heardAtMs };
     const acks = new Map([[agent, { ...word, atMs: heardAtMs } as AgentWord]]);
     await adapter.commands.save({ changes: { ...NOTHING, acks }, records: [] });
   };
@@ -64,7 +70,10 @@ test('the newest word of each agent on a policy is kept, for two weeks', async (
   await hear('p1', 'a2', 'applied', 2);
   await hear('p1', 'a1', 'applied', 3);
   await hear('p2', 'a1', 'failed', 4);
-  expect(await saidOf('p1')).toEqual(['a1 applied', 'a2 applied']);
+  // The refusal of a bad copy shows only where the agent has said nothing else.
+  await hear('p1', 'a2', 'failed', 5, 'bad-signature');
+  await hear('p1', 'a3', 'failed', 6, 'bad-signature');
+  expect(await saidOf('p1')).toEqual(['a3 failed', 'a1 applied', 'a2 applied']);
   await hear('p2', 'a1', 'applied', 15 * DAY_MS);
   expect(await saidOf('p1')).toEqual([]);
   expect(await saidOf('p2')).toEqual(['a1 applied']);

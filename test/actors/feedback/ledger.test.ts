@@ -18,9 +18,9 @@ import {
 import { NOT_CANARY } from '#proto/ack-codes.ts';
 import { stored } from './host.ts';
 
-const applied = { result: 'applied', errorCode: '' } as const;
-const elsewhere = { result: 'failed', errorCode: NOT_CANARY } as const;
-const failed = { result: 'failed', errorCode: 'not-enforceable' } as const;
+const applied = { result: 'applied', errorCode: '', reason: '' } as const;
+const elsewhere = { result: 'failed', errorCode: NOT_CANARY, reason: '' } as const;
+const failed = { result: 'failed', errorCode: 'not-enforceable', reason: '' } as const;
 
 test.each([
   ['the canary has it in force, whoever speaks last', [applied, elsewhere], 'applied'],
