@@ -108,6 +108,9 @@ const reading = (path: string, program: string, rest: string): string => {
     : `${unpacker} -dc ${file} | ${program} -r - ${rest}`;
 };
 
+/** Linux and Flannel send VXLAN to port 8472. The sensor decapsulates it there, but Wireshark does so only when it is told to. */
+const TSHARK = 'tshark -n -d udp.port==8472,vxlan';
+
 const commandsOf = (payload: AnomalyPayload, { bpf, display }: Filter): Packets['commands'] => {
   const { source, path } = payload.capture;
   const [tcpdump, hardware] = isStorm(payload)
@@ -122,7 +125,7 @@ const commandsOf = (payload: AnomalyPayload, { bpf, display }: Filter): Packets[
   return [
     {
       purpose: 'show them (run this in the folder of the capture)',
-      command: reading(path, 'tshark -n', `-Y ${quoted(display)}`),
+      command: reading(path, TSHARK, `-Y ${quoted(display)}`),
     },
     {
       purpose: `show matching packets in the whole capture${hardware}`,

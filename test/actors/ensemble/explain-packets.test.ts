@@ -14,6 +14,9 @@ import { payloadOf } from '#test/kit/chain/messages.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { selectedByBpf } from '#test/kit/traffic/bpf.ts';
+import { LINKS, TUNNELS } from '#test/kit/traffic/encapsulations.ts';
+import { ip4, tcp } from '#test/kit/traffic/packets.ts';
+import { pcapng } from '#test/kit/traffic/splice.ts';
 import { hasTshark } from '#test/kit/traffic/tshark.ts';
 import { anomalyOf, knownOf, limit, SOURCE, TARGET, voice } from './explained-incidents.ts';
 import { evidenceIn, recordingOf } from './lab-packets.ts';
@@ -28,6 +31,13 @@ const textOf = (payload: AnomalyPayload, evidence: Json, suppressed: string): st
   const chain = { payload, evidence, policy: null, suppressed };
   const anomaly = anomalyOf(type, chain, { srcIp, dstIp });
   return explanationText(explain(knownOf({ anomaly }), undefined));
+};
+
+/** The numbers of the packets that a tshark command shows. */
+const shownBy = (command: string): readonly number[] => {
+  const options = { cwd: folder.path, stdio: 'pipe', timeout: PATIENCE_MS } as const;
+  const shown = execFileSync('sh', ['-c', `${command} -T fields -e frame.number`], options);
+  return shown.toString().trimEnd().split('\n').map(Number);
 };
 
 test.skipIf(!hasTshark).for([
@@ -55,12 +65,25 @@ test.skipIf(!hasTshark).for([
     expect(attack.length).toBeGreaterThan(100);
     expect(then.filter(({ isAttack }) => !isAttack).length).toBeGreaterThan(5);
 
-    const typed = `${commands[0]!.command} -T fields -e frame.number`;
-    const options = { cwd: folder.path, stdio: 'pipe', timeout: PATIENCE_MS } as const;
-    const shown = execFileSync('sh', ['-c', typed], options).toString();
-    expect(shown.trimEnd().split('\n').map(Number)).toEqual(attack);
+    expect(shownBy(commands[0]!.command)).toEqual(attack);
     const inTime = new Set(then.map(({ number }) => number));
     expect(selectedByBpf(file, bpf!).filter((number) => inTime.has(number))).toEqual(attack);
+  },
+);
+
+test.skipIf(!hasTshark)(
+  'the tshark command finds a packet in every tunnel and on every link that the sensor reads (needs tshark)',
+  () => {
+    const payload = payloadOf({ capture: { source: 'pcap', path: 'wrapped.pcapng' } });
+    const datagram = ip4(payload.src_ip, payload.dst_ip, 6, tcp({ from: 9, to: 22, flags: 'S' }));
+    const all = [...TUNNELS, ...LINKS];
+    const frames = all.map(({ link, wrap }) => {
+      const bytes = Uint8Array.from(wrap(datagram));
+      return { timeUs: payload.first_seen_ms * 1000, link, bytes, originalBytes: bytes.length };
+    });
+    writeFileSync(path.join(folder.path, payload.capture.path), pcapng(frames));
+    const shown = new Set(shownBy(packetsOf(payload, {}).commands[0]!.command));
+    expect(all.filter((_, k) => !shown.has(k + 1)).map(({ name }) => name)).toEqual([]);
   },
 );
 
