@@ -52,6 +52,8 @@ export const checking = (
     if (count === 0) {
       firstSeq = entry.seq;
       before = entry.previous;
+    } else if (entry.seq <= lastSeq) {
+      return `an entry with the number ${plain(String(entry.seq), 32)} was inserted behind entry ${lastSeq}`;
     } else if (entry.seq !== lastSeq + 1) {
       return `${name} is missing: entry ${plain(String(entry.seq), 32)} stands in its place`;
     } else if (entry.previous !== head) {

@@ -57,6 +57,16 @@ test('two entries that have changed places are found', async () => {
   expect((await verify()).err).toContain('entry 2 is missing: entry 3 stands in its place');
 });
 
+test.for([2, 3])(
+  'a second copy of entry %i is called inserted, since none is missing',
+  async (seq) => {
+    write(lines().toSpliced(3, 0, lines()[seq - 1]!));
+    const { code, err } = await verify();
+    expect(err).toContain(`an entry with the number ${seq} was inserted behind entry 3`);
+    expect(code).toBe(1);
+  },
+);
+
 test('an entry in the place of another does not pass, though the node has signed both', async () => {
   const [a, b, ...rest] = lines();
   const other = entryOf(deed({ who: 'eve' }), 2, 'n1');
