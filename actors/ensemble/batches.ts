@@ -54,6 +54,13 @@ export const pendingOf = (message: BatchMessage): Pending => ({
   expired: false,
 });
 
+/** A topic and a table keep what has not been read, as a recording does. */
+const KEEPING_SOURCES: ReadonlySet<string> = new Set(['kafka', 'postgres']);
+
+/** Whether this kind of source loses traffic while it is not read. */
+export const isLive = ({ isRecorded }: Pending, source: string): boolean =>
+  !isRecorded && !KEEPING_SOURCES.has(source);
+
 /** The capture time of the newest packet in the batch's windows. */
 export const newestMsOf = ({ windows, aggregates }: Pending): number => {
   let newestMs = 0;

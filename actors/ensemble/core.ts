@@ -17,6 +17,7 @@ import { THREATS } from '#proto/threats.ts';
 import type { Address, Answered, Core, Effects, Listing, MessagesTo } from '#runtime/actor.ts';
 import {
   type BatchMessage,
+  isLive,
   newestMsOf,
   type Pending,
   pendingOf,
@@ -70,6 +71,7 @@ export type State = {
   processedSeq: number;
   /** A recording is partly read. After a crash it is read again from its beginning. */
   isAmid: boolean;
+  isLive: boolean;
   /** When a detection was last sent, and the current time. */
   toldMs: number;
   nowMs: number;
@@ -149,7 +151,7 @@ const send = (state: State, fx: Fx): void => {
   }
   for (const detection of due(outbox)) {
     state.toldMs = nowMs;
-    fx.tell(signer, { kind: 'detection', epoch, ...detection });
+    fx.tell(signer, { kind: 'detection', epoch, isLive: state.isLive, ...detection });
   }
 };
 
@@ -199,6 +201,7 @@ const decideReady = (state: State, fx: Fx): void => {
     report(state.deciding, batch, tellings.length, fx);
     state.decidedSeq = batch.seq;
     state.isAmid = batch.isRecorded && !batch.isFileEnd;
+    state.isLive = isLive(batch, state.deciding.config.capture.source);
     if (batch.end) state.ended = true;
   }
   fx.gauge('batches_pending', state.pending.length);
@@ -345,6 +348,7 @@ export const ensembleCore = (
     decidedSeq: 0,
     processedSeq: 0,
     isAmid: false,
+    isLive: false,
     toldMs: Number.NEGATIVE_INFINITY,
     nowMs: 0,
     misses: { rules: 0, math: 0, ml: 0 },

@@ -48,10 +48,10 @@ export const clearOutbox = (outbox: Outbox): void => {
   outbox.awaited.clear();
 };
 
-/** The message to the signer, without the epoch. */
+/** The message to the signer, without what all detections of a source share. */
 export type Detection = Omit<
   Extract<MessagesTo<typeof signer>, { readonly kind: 'detection' }>,
-  'kind' | 'epoch'
+  'kind' | 'epoch' | 'isLive'
 >;
 
 export const enqueue = (outbox: Outbox, ofSeq: number, reports: readonly Telling[]): void => {

@@ -130,6 +130,23 @@ const landed = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   fx.io('finish', { row: entry.row, fate: entry.fate, atMs });
 };
 
+/**
+ * Telemetry reads on only when the detections of its batches are answered. They are safe in the outbox, so a live source need not lose
+ * its traffic while the bus is away.
+ */
+const answerEarly = ({ unanswered }: State, fx: Fx): void => {
+  for (const { id, epoch, seq } of unanswered) {
+    fx.tell(ensemble, { kind: 'published', id, outcome: 'published', epoch, seq });
+  }
+  unanswered.clear();
+};
+
+/** Notes that the ensemble waits for an entry that is in the outbox. */
+const oweAnswer = (state: State, entry: Entry, fx: Fx): void => {
+  if (state.isLive) state.unanswered.add(entry);
+  if (state.repeating.size > 0) answerEarly(state, fx);
+};
+
 /** The first failure decides whether a detection is repeated now, or waits in the queue for room. */
 const failed = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   if (entry.hasFailed) return;
@@ -158,6 +175,7 @@ const onPublished = (
   if (outcome === 'failed') {
     // The outbox is durable, so a stop need not wait for a bus that does not answer.
     if (state.draining) return fx.stop('normal');
+    answerEarly(state, fx);
     return failed(state, entry, fx, atMs);
   }
   if (outcome !== 'published') {
@@ -207,18 +225,21 @@ const onAccepted = (state: State, accepted: Accepted, fx: Fx, atMs: number): voi
   state.accepting -= 1;
   const { id, contentHash, epoch, seq } = accepted;
   switch (accepted.outcome) {
-    case 'queued':
-      state.entries.set(accepted.waiting.row, entryOf(accepted.waiting));
+    case 'queued': {
+      const entry = entryOf(accepted.waiting);
+      state.entries.set(entry.row, entry);
       fx.tell(feedback, { kind: 'detected', contentHash, atMs });
       fx.gauge('outbox', state.entries.size);
+      oweAnswer(state, entry, fx);
       return pump(state, fx, atMs);
+    }
     case 'known': {
       const entry = state.entries.get(accepted.row);
       // The detection was finished between the outbox lookup and this message, so it has been published.
       if (entry === undefined) break;
       entry.epoch = epoch;
       entry.seq = seq;
-      return;
+      return oweAnswer(state, entry, fx);
     }
     case 'duplicate':
       break;
@@ -244,6 +265,7 @@ const onFinished = (
   const entry = state.entries.get(row);
   if (entry === undefined) return;
   state.entries.delete(row);
+  state.unanswered.delete(entry);
   state.busy.delete(entry.entity);
   vacate(state, entry);
   const { id, epoch, seq } = entry;
@@ -263,7 +285,8 @@ const onDetection = (
   fx: Fx,
   atMs: number,
 ): void => {
-  const { kind: _, epoch, seq, ...detection } = message;
+  const { kind: _, epoch, seq, isLive = false, ...detection } = message;
+  state.isLive = isLive;
   const room = state.entries.size + state.accepting < state.config.outboxMax;
   state.accepting += 1;
   const sinceMs = atMs - state.config.ledgerKeepMs;

@@ -2,7 +2,7 @@
  * Signs what the ensemble has decided and publishes it on the bus, at a limited rate. Nothing is
  * lost in a crash.
  */
-import { address, atom, blob, f64, str, u32 } from '#runtime/actor.ts';
+import { address, atom, blob, bool, f64, optional, str, u32 } from '#runtime/actor.ts';
 
 export const signer = address('signer', {
   /**
@@ -21,6 +21,11 @@ export const signer = address('signer', {
     severity: u32,
     confidence: f64,
     modelVersion: atom,
+    /**
+     * The source loses traffic while it is not read. While the bus fails, the signer then answers
+     * `published` as soon as the detection is in its outbox, and again with the final outcome.
+     */
+    isLive: optional(bool),
   },
   /**
    * From the ensemble: the source has ended, and every detection has been sent. The ensemble sends

@@ -50,6 +50,10 @@ export type State = {
    */
   readonly trying: Set<number>;
   readonly repeating: Set<number>;
+  /** The newest detection came from a live source. */
+  isLive: boolean;
+  /** The entries of a live source for which the ensemble has no answer yet. */
+  readonly unanswered: Set<Entry>;
   /** Detections that are being stored in the outbox. */
   accepting: number;
   published: number;
@@ -79,6 +83,8 @@ export const init = (config: SignerConfig): State => ({
   busy: new Set(),
   trying: new Set(),
   repeating: new Set(),
+  isLive: false,
+  unanswered: new Set(),
   accepting: 0,
   published: 0,
   ended: false,

@@ -35,7 +35,7 @@ export type Host = {
 /** `source`: what its batches say of their source. `all`: logs, counters and gauges are recorded too. */
 export const host = (
   settings: object = {},
-  source: { readonly isRecorded?: boolean } = {},
+  source: { readonly isRecorded?: boolean; readonly capture?: string } = {},
   all = false,
 ): Host => {
   const core = ensembleCore(crypto);
