@@ -6,31 +6,12 @@ import { expect, test } from 'vitest';
 import '#runtime/bus/kafka/link.ts';
 import { openReader } from '#runtime/bus/kafka/reader.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
+import { int, record, sized } from '#test/kit/kafka/batch-bytes.ts';
 import { openPartitions } from '#test/kit/kafka/partitions.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const [NONE, GZIP, LZ4, ZSTD] = [0, 1, 3, 4];
 const MIB = 1 << 20;
-
-const int = (bytes: number, value: number): Buffer =>
-  Buffer.from(value.toString(16).padStart(2 * bytes, '0'), 'hex');
-const sized = (...parts: Buffer[]): Buffer => {
-  const bytes = Buffer.concat(parts);
-  return Buffer.concat([int(4, bytes.length), bytes]);
-};
-const varint = (value: number): number[] => {
-  const bytes = [];
-  let rest = 2 * value;
-  for (; rest > 127; rest >>>= 7) bytes.push((rest & 127) | 128);
-  return [...bytes, rest];
-};
-
-/** A record without key and headers. */
-const record = (text: string, delta = 0): Buffer => {
-  const head = [0, 0, ...varint(delta), 1, ...varint(text.length)];
-  const length = varint(head.length + text.length + 1);
-  return Buffer.concat([Buffer.from([...length, ...head]), Buffer.from(`${text}\0`)]);
-};
 
 type Batch = { readonly end: number; readonly bytes: Buffer };
 
