@@ -125,6 +125,8 @@ Fetch.protocol = ({ version }) => {
   if (version < SINCE.batches) return exchange;
   return (asked) => {
     const given = exchange(asked);
+    // A user's actor may have its own client on this thread, which needs the fields that are left out here and must skip nothing.
+    if (asked.topics[0]?.partitions[0]?.isOurs !== true) return given;
     const decode = (bytes: Buffer) => responseOf(bytes, version);
     return { ...given, response: { ...given.response, decode } };
   };

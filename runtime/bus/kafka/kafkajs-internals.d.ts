@@ -82,6 +82,8 @@ declare module 'kafkajs/src/broker/index.js' {
         readonly partition: number;
         readonly fetchOffset: string;
         readonly maxBytes: number;
+        /** Has batches.ts decode the response. It stands here because kafkajs passes on no other object of a request unchanged. */
+        readonly isOurs: true;
       }>[];
     }): Promise<{
       readonly responses: readonly {
@@ -313,8 +315,11 @@ declare module 'kafkajs/src/protocol/recordBatch/record/v0/decoder.js' {
 }
 
 declare module 'kafkajs/src/protocol/requests/fetch/index.js' {
+  type Asked = {
+    readonly topics: readonly { readonly partitions: readonly { readonly isOurs?: true }[] }[];
+  };
   const definition: {
-    protocol: (given: { readonly version: number }) => (asked: object) => {
+    protocol: (given: { readonly version: number }) => (asked: Asked) => {
       readonly response: { readonly decode: (bytes: Buffer) => Promise<unknown> };
     };
   };

@@ -117,6 +117,7 @@ export const fetchFrom = async (
           partition,
           fetchOffset: String(positions[partition]),
           maxBytes: bytesMax,
+          isOurs: true,
         })),
       },
     ],

@@ -44,6 +44,7 @@ const look = async (
         partition,
         fetchOffset: String(ends.get(topic)![partition]),
         maxBytes: 1,
+        isOurs: true,
       })),
     })),
   });

@@ -60,7 +60,7 @@ const open = (partitions: readonly (readonly Batch[])[], version = 11, aborted =
   return { from, said, skipped, fetch };
 };
 
-const FIRST = { partition: 0, fetchOffset: '0', maxBytes: MIB };
+const FIRST = { partition: 0, fetchOffset: '0', maxBytes: MIB, isOurs: true } as const;
 const REQUEST = {
   isolationLevel: 1,
   ...{ maxWaitTime: 0, minBytes: 1, maxBytes: MIB },
@@ -71,6 +71,15 @@ test.for([4, 5, 7, 10, 11])('version %i of the response is understood', async (v
   const packed = batch(1, 2, GZIP, gzipSync(Buffer.concat([record('b'), record('c', 1)])));
   const { from } = open([[plain(0, 'a'), packed], [plain(5, 'd')]], version);
   expect(await from(0, 5)).toEqual({ texts: ['a', 'b', 'c', 'd'], positions: [3, 6] });
+});
+
+test('another client of kafkajs on the same thread gets its responses from kafkajs', async () => {
+  const { fetch } = open([[plain(0, 'a')]]);
+  const { isOurs: _, ...theirs } = FIRST;
+  const topics = [{ topic: 't', partitions: [theirs as typeof FIRST] }];
+  expect((await fetch({ ...REQUEST, topics })).responses[0]!.partitions).toMatchObject([
+    { preferredReadReplica: 0, messages: [{ magicByte: 2 }] },
+  ]);
 });
 
 test('the flags, the producer and the times in the header of a batch are understood', async () => {

@@ -97,7 +97,8 @@ const responseOf = (asked: readonly Asked[], manner: Manner): Buffer => {
   return Buffer.concat([int(4, throttleMs), since(7, 6), ...topic, ...parts]);
 };
 
-const ours = (version: number) => Fetch.protocol({ version })({}).response as Response;
+const OURS = { topics: [{ partitions: [{ isOurs: true }] }] } as const;
+const ours = (version: number) => Fetch.protocol({ version })(OURS).response as Response;
 const theirs = (version: number): Response =>
   createRequire(import.meta.url)(`kafkajs/src/protocol/requests/fetch/v${version}/response.js`);
 
