@@ -15,6 +15,7 @@ import { unreachable } from '#proto/result.ts';
 import type { Core, Effects } from '#runtime/actor.ts';
 import { answered, pausing, publish, publishAgain, withdraw } from '#runtime/bus/publisher.ts';
 import type { SignerConfig } from './config.ts';
+import { answerEarly } from './early-answers.ts';
 import type { Release } from './envelope.ts';
 import { exhaust, take, untilFree } from './limiter.ts';
 import type { Accepted, Commands, Part, Self } from './messages.ts';
@@ -130,21 +131,10 @@ const landed = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   fx.io('finish', { row: entry.row, fate: entry.fate, atMs });
 };
 
-/**
- * Telemetry reads on only when the detections of its batches are answered. They are safe in the outbox, so a live source need not lose
- * its traffic while the bus is away.
- */
-const answerEarly = ({ unanswered }: State, fx: Fx): void => {
-  for (const { id, epoch, seq } of unanswered) {
-    fx.tell(ensemble, { kind: 'published', id, outcome: 'published', epoch, seq });
-  }
-  unanswered.clear();
-};
-
 /** Notes that the ensemble waits for an entry that is in the outbox. */
 const oweAnswer = (state: State, entry: Entry, fx: Fx): void => {
   if (state.isLive) state.unanswered.add(entry);
-  if (state.repeating.size > 0) answerEarly(state, fx);
+  answerEarly(state, fx);
 };
 
 /** The first failure decides whether a detection is repeated now, or waits in the queue for room. */
@@ -175,8 +165,8 @@ const onPublished = (
   if (outcome === 'failed') {
     // The outbox is durable, so a stop need not wait for a bus that does not answer.
     if (state.draining) return fx.stop('normal');
-    answerEarly(state, fx);
-    return failed(state, entry, fx, atMs);
+    failed(state, entry, fx, atMs);
+    return answerEarly(state, fx);
   }
   if (outcome !== 'published') {
     fx.log('error', 'the bus has rejected a message permanently', { id: entry.id, part, outcome });
@@ -275,6 +265,7 @@ const onFinished = (
   } else fx.emit('dropped', 1);
   fx.gauge('outbox', state.entries.size);
   fx.tell(ensemble, { kind: 'published', id, outcome: fate, epoch, seq });
+  answerEarly(state, fx);
   pump(state, fx, atMs);
   settleEnd(state, fx);
 };

@@ -22,7 +22,7 @@ export const signer = address('signer', {
     confidence: f64,
     modelVersion: atom,
     /**
-     * The source loses traffic while it is not read. While the bus fails, the signer then answers
+     * The source loses traffic while it is not read. While the signer is behind and has room, it then answers
      * `published` as soon as the detection is in its outbox, and again with the final outcome.
      */
     isLive: optional(bool),
