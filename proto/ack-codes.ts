@@ -18,6 +18,9 @@ export const NOT_REMOVED = 'not removed: ';
 /** The reason for every code of a proof that does not verify. */
 export const INVALID_PROOF = 'the commit proof is invalid';
 
+/** An agent of release 0.1.0 gives this reason instead. */
+const INVALID_PROOF_BEFORE = 'the commit proof does not hold';
+
 /** The codes of `verifyControl`, and that of a replayed proof. */
 const OF_MESSAGES: ReadonlySet<string> = new Set([
   ...['too-large', 'malformed', 'bad-structure', 'producer-mismatch', 'bad-signature'],
@@ -29,7 +32,7 @@ const OF_MESSAGES: ReadonlySet<string> = new Set([
  * policy, so it never replaces what is known of the policy.
  */
 export const isOfBadCopy = (code: string, reason: string): boolean =>
-  OF_MESSAGES.has(code) || reason === INVALID_PROOF;
+  OF_MESSAGES.has(code) || reason === INVALID_PROOF || reason === INVALID_PROOF_BEFORE;
 
 export type Holder = 'approval' | 'host' | 'brake';
 

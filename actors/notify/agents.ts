@@ -1,6 +1,6 @@
 /** Tracks the agents' acknowledgements of policies, and detects silent agents. */
 
-import { HARMS_CLIENTS, holderOf, NOT_CANARY, NOT_REMOVED } from '#proto/ack-codes.ts';
+import { HARMS_CLIENTS, holderOf, isOfBadCopy, NOT_CANARY, NOT_REMOVED } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
 import { plain } from '#proto/text.ts';
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
@@ -40,7 +40,9 @@ const newsOf = (event: PolicyAckEvent, name: string): News => {
     const text = `agent ${name} holds policy ${policy} until ${until} (${why})`;
     return { ...about, kind: 'policy-held', severity: 6, text };
   }
-  const text = `agent ${name} does not enforce policy ${policy} (${why})`;
+  // The agent may well enforce the policy, from a good copy.
+  const does = isOfBadCopy(code, event.reason) ? 'has refused a message about' : 'does not enforce';
+  const text = `agent ${name} ${does} policy ${policy} (${why})`;
   return { ...about, kind: 'agent-refuses', severity: 7, text };
 };
 

@@ -2,6 +2,7 @@
  * Follows what became of an operator's order, using only messages on the bus: the unsigned dead letters of validators that
  * refused it, the proof of its commit, and the agents' acknowledgements. Pure.
  */
+import { isOfBadCopy } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
 import { verifyCommitProof } from '#proto/commit-proof.ts';
 import type { Trust } from '#proto/consensus/certificate.ts';
@@ -96,7 +97,9 @@ const acknowledged = (
   if (policyId !== order.policyId || hex(ruleHash) !== order.ruleHash) return;
   const key = hex(event.value.producerId);
   state.answered.add(key);
-  state.acks.set(`${key} ${controllerInstance}`, {
+  const place = `${key} ${controllerInstance}`;
+  if (state.acks.has(place) && isOfBadCopy(errorCode, reason)) return;
+  state.acks.set(place, {
     agent: controllerInstance,
     result,
     code: errorCode,

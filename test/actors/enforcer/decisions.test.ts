@@ -21,6 +21,7 @@ import { addition, allowance, removal, type Words } from '#actors/enforcer/decis
 import { signOrders } from '#actors/enforcer/decisions/signing.ts';
 import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
 import { crypto } from '#native/crypto.ts';
+import { INVALID_PROOF } from '#proto/ack-codes.ts';
 import { genesisCommittee } from '#proto/genesis.ts';
 import { hostCidr, parseIp } from '#proto/ip.ts';
 import { roleBook } from '#proto/roles.ts';
@@ -238,6 +239,15 @@ test('an acknowledgement counts from an enforcer of the genesis, for this very r
     expect(state.acks.size).toBe(0);
     expect(isSettled(state, 1)).toBe(false);
   }
+});
+
+test('the refusal of a bad copy does not replace what an agent has said of the order', () => {
+  const bad = ackOf({ result: 'failed', errorCode: 'proof-merkle', reason: INVALID_PROOF });
+  const resultsOf = (...acks: BusRecord[]) => [
+    ...heard(...acks.map((ack) => [TOPICS.policyAcks, ack] as const)).acks.values(),
+  ];
+  expect(resultsOf(ackOf(), bad)).toMatchObject([{ result: 'applied' }]);
+  expect(resultsOf(bad)).toMatchObject([{ result: 'failed' }]);
 });
 
 test('what stands is what the bus proves, less what was removed or has ended', async () => {

@@ -227,6 +227,7 @@ test('the word of an agent is kept under its key and name, a forged one is not',
 test.each([
   ['bad-signature', 'does not verify', 'applied'],
   ['proof-chain', INVALID_PROOF, 'applied'],
+  ['proof-merkle', 'the commit proof does not hold', 'applied'],
   ['proof-chain', 'it is older than the genesis', 'failed'],
   ['not-verified', '', 'failed'],
 ])('after %s (%s) an applied policy counts as %s', (errorCode, reason, result) => {

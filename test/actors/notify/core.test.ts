@@ -143,6 +143,15 @@ test('a removal that has failed is not told as a policy that is not enforced', (
   ]);
 });
 
+test('a bad copy is not told as a policy that is not enforced', () => {
+  const { hear, pass, sent } = notifier();
+  hear('policyAcks', answerOf('edge-1', 'p1'), answerOf('edge-1', 'p1', 'bad-signature', 'forged'));
+  pass(MINUTE_MS);
+  expect(sent.map(({ kind, text }) => [kind, text])).toEqual([
+    ['agent-refuses', 'agent edge-1 has refused a message about policy p1 (bad-signature: forged)'],
+  ]);
+});
+
 test('every code with which a policy is held, as the page on error codes lists them, is told as such', () => {
   const page = readFileSync(path.join(ROOT, 'docs', 'error-codes.md'), 'utf8');
   const section = page.split('### Held until somebody approves')[1]!.split('\n### ')[0]!;
