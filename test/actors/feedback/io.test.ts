@@ -3,6 +3,7 @@ import { config } from '#actors/feedback/config.ts';
 import { io } from '#actors/feedback/io.ts';
 import type { AgentWord } from '#actors/feedback/ledger.ts';
 import type { HeardTopic, Self } from '#actors/feedback/state.ts';
+import { INVALID_PROOF } from '#proto/ack-codes.ts';
 import { BEGINNING } from '#runtime/bus/protocol.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
@@ -87,4 +88,23 @@ test('long texts that an earlier release has stored as addresses are listed by t
   const { anomalies } = await host.ask(page);
   await host.close();
   expect((anomalies as Uint8Array).length).toBeLessThan(1000);
+});
+
+test('what an agent said on an earlier chain does not hide that it refuses the proofs of the new one', async () => {
+  const folder = freshFolder();
+  const shown = async (chainId: string, said: object) => {
+    const mailbox: Self[] = [];
+    const port = portOf<Self>(folder, { ...testGenesis(), chainId }, mailbox);
+    const adapter = await io(config.parse({}), port);
+    const word = { policy: 'p1', key: 'ab', agent: 'a1', heardAtMs: 1, ...said } as AgentWord;
+    const changes = { ...NOTHING, acks: new Map([['a1', word]]) };
+    await adapter.commands.save({ changes, records: [] });
+    await adapter.commands.acks({ policy: 'p1', replyTo: {} } as never);
+    await adapter.close?.();
+    const answer = mailbox.at(-1);
+    return answer?.kind === 'acked' && JSON.parse(new TextDecoder().decode(answer.acks));
+  };
+  await shown('old', { result: 'applied', code: '', reason: '' });
+  const refusal = { result: 'failed', code: 'proof-chain', reason: INVALID_PROOF };
+  expect(await shown('new', refusal)).toMatchObject([refusal]);
 });
