@@ -11,10 +11,12 @@ const TOPOLOGY = /\.(?:ya?ml|json)$/;
 export const SET_OPTION = { set: { type: 'string', multiple: true } } as const;
 
 export type AuditPaths = {
-  /** Where the genesis file may be. */
-  readonly folder: string;
+  /** The genesis file, which need not exist. */
+  readonly genesis: string;
   readonly log: string;
 };
+
+const genesisIn = (folder: string): string => join(folder, 'genesis.json');
 
 const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
 
@@ -49,7 +51,8 @@ const ofTopology = async (
   if (keeper === undefined) return err(fail(io, `${file} has no actor audit, and so no log`));
   const folder = topology.node.dataDir;
   const log = folderAt(folder, keeper.path);
-  return isFolder(log) ? ok({ folder, log }) : err(noLog(io, log));
+  const genesis = existsSync(topology.genesis.file) ? topology.genesis.file : genesisIn(folder);
+  return isFolder(log) ? ok({ genesis, log }) : err(noLog(io, log));
 };
 
 /**
@@ -74,5 +77,5 @@ export const placeOf = async (
   if (logs.length > 1) {
     return err(fail(io, `${folder} has several audit logs: name one of ${logs.join(', ')}`));
   }
-  return ok({ folder, log: logs[0] ?? folder });
+  return ok({ genesis: genesisIn(folder), log: logs[0] ?? folder });
 };

@@ -1,6 +1,5 @@
 /** `audit verify`: whether somebody has tampered with the log, without a node. */
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { crypto } from '#native/crypto.ts';
 import { parseGenesis } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -22,8 +21,8 @@ const OPTIONS = {
 type Keys = ReadonlyMap<string, string>;
 
 /** The keys that may sign, from the genesis file; undefined if there is no such file. */
-const keysIn = (folder: string, given: string | undefined): Result<Keys | undefined, string> => {
-  const file = given ?? join(folder, 'genesis.json');
+const keysIn = (usual: string, given: string | undefined): Result<Keys | undefined, string> => {
+  const file = given ?? usual;
   if (given === undefined && !existsSync(file)) return ok(undefined);
   try {
     const genesis = parseGenesis(readFileSync(file));
@@ -108,7 +107,7 @@ export const verify: Command = {
   usage: `audit verify [folder] [--genesis file] [--against folder] [-o json]
 
 Names the first entry that is invalid, and then exits with 1.
-  --genesis file    lists the keys that may sign; by default genesis.json in the folder
+  --genesis file    lists the keys that may sign; by default the topology's, or genesis.json in the folder
   --against folder  the log of another node, which holds heads of this one; may be given several times`,
   run: async (args, io) => {
     const parsed = readArguments(args, OPTIONS, [], 1);
@@ -116,8 +115,8 @@ Names the first entry that is invalid, and then exits with 1.
     const { options, positionals } = parsed.value;
     const place = await placeOf(io, positionals[0], options.set);
     if (!place.ok) return place.error;
-    const { folder, log } = place.value;
-    const keys = keysIn(folder, options.genesis);
+    const { genesis, log } = place.value;
+    const keys = keysIn(genesis, options.genesis);
     if (!keys.ok) return fail(io, keys.error);
     const others: Head[] = [];
     for (const word of options.against ?? []) {

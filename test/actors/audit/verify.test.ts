@@ -1,5 +1,13 @@
 /** A log on a real disk, and what somebody without the node's key may do to it. */
-import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
@@ -187,6 +195,19 @@ test('a topology stands for its data folder, and any other file is refused by it
     const { code, err } = await commandLine('audit', ...words, file);
     expect([code, err]).toEqual([1, expect.stringContaining(`${file} is a file`)]);
   }
+});
+
+test("a topology's genesis file names the keys that may sign", async () => {
+  const [own, moved] = [path.join(data.path, 'genesis.json'), path.join(data.path, 'moved.json')];
+  renameSync(own, moved);
+  const sets = [
+    ...[`node.dataDir=${data.path}`, 'genesis.create=false'],
+    ...[`genesis.file=${moved}`, `genesis.sha256=${'a'.repeat(64)}`],
+  ];
+  const site = [path.join(ROOT, 'config/local.yaml'), ...sets.flatMap((one) => ['--set', one])];
+  expect((await commandLine('audit', 'verify', ...site)).out).toContain('(detector)');
+  renameSync(moved, own);
+  expect((await commandLine('audit', 'verify', ...site)).out).toContain('(detector)');
 });
 
 test('a log to compare with that is not there is no proof', async () => {
