@@ -86,7 +86,8 @@ supervise:
   strategy: one_for_one
   intensity: { restarts: 5, periodS: 10 }
   children:
-    - { name: bus, actor: bus, config: $bus }
+    # While the center is away, a site's messages to the bus and to feedback pile up. To wait for room would stop its sensor.
+    - { name: bus, actor: bus, config: $bus, mailbox: { onFull: drop-new } }
     - {
         name: v1,
         use: validator,
@@ -97,7 +98,7 @@ supervise:
     - { name: v4, use: validator, with: { key: v4.pem, listen: /ip4/127.0.0.1/tcp/7004 } }
     - { name: north, use: site, at: north }
     - { name: south, use: site, at: south }
-    - { name: feedback, actor: feedback, start: background }
+    - { name: feedback, actor: feedback, start: background, mailbox: { onFull: drop-new } }
     - { name: audit, actor: audit, thread: feedback, start: background, config: { key: v1.pem } }
     - { name: api, actor: api, start: background, config: $api }
     - { name: dashboard, actor: dashboard, start: background, thread: api }
