@@ -7,14 +7,20 @@ import type { Segment } from './segment.ts';
 import { isWeb, type Turn } from './turn.ts';
 
 /** A repeated exchange: the request's size or hash, the response's size, and a count that other exchanges reduce. */
-type Run = { asked: number; answerBytes: number; length: number };
+type Run = {
+  asked: number;
+  answerBytes: number;
+  length: number;
+  /** The response includes the server's part of a TLS handshake. */
+  hasHandshake: boolean;
+};
 
 /** One run of requests with their answers, and one of whole connections, as they were in `second`. */
 export type Repeats = { readonly requests: Run; readonly connections: Run; second: number };
 
 export const newRepeats = (): Repeats => ({
-  requests: { asked: 0, answerBytes: 0, length: 0 },
-  connections: { asked: 0, answerBytes: 0, length: 0 },
+  requests: { asked: 0, answerBytes: 0, length: 0, hasHandshake: false },
+  connections: { asked: 0, answerBytes: 0, length: 0, hasHandshake: false },
   second: 0,
 });
 
@@ -44,7 +50,13 @@ const LENGTH_MAX = REPEATS_MAX * REPEATS_UNIT;
 /** Elliptic-curve signatures vary in length by this much. */
 const SIGNATURE_SLACK_BYTES = 4;
 
-const extend = (run: Run, asked: number, answerBytes: number, slackBytes = 0): void => {
+const extend = (
+  run: Run,
+  asked: number,
+  answerBytes: number,
+  hasHandshake = false,
+  slackBytes = 0,
+): void => {
   // Equal sizes are ignored, because a voice call has them in both directions.
   if (asked === 0 || answerBytes === 0 || asked === answerBytes) return;
   const isSame = asked === run.asked && Math.abs(answerBytes - run.answerBytes) <= slackBytes;
@@ -54,6 +66,7 @@ const extend = (run: Run, asked: number, answerBytes: number, slackBytes = 0): v
     run.asked = asked;
     run.answerBytes = answerBytes;
     run.length = 0;
+    run.hasHandshake = hasHandshake;
   }
 };
 
@@ -70,11 +83,15 @@ export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   if (!turn.isProven || !isWeb(turn) || turn.isServiceCall) return;
   age(repeats, p.second);
   const { requests } = repeats;
-  if (turn.asked) extend(requests, p.payloadBytes + turn.continuedBytes, turn.readBytes);
+  const isTls = turn.helloBytes > 0;
+  if (turn.asked) {
+    const isFirstAnswer = turn.readBytes === turn.answerBytes;
+    extend(requests, p.payloadBytes + turn.continuedBytes, turn.readBytes, isTls && isFirstAnswer);
+  }
   if (!turn.closed) return;
   if (endsInRun(requests, turn)) extend(requests, requests.asked, turn.lastAnswerBytes);
-  const slackBytes = turn.helloBytes > 0 ? SIGNATURE_SLACK_BYTES : 0;
-  extend(repeats.connections, turn.initiatorBytes, turn.answerBytes, slackBytes);
+  const slackBytes = isTls ? SIGNATURE_SLACK_BYTES : 0;
+  extend(repeats.connections, turn.initiatorBytes, turn.answerBytes, isTls, slackBytes);
 };
 
 /** Follows a logged request by the hash of its URL. A hash of 0 matches no other request. */
@@ -117,9 +134,14 @@ const isBlock = (answerBytes: number): boolean => {
   return block >= BLOCK_BYTES_MIN && answerBytes - block <= extraMax;
 };
 
+/** The certificates and keys of a TLS handshake often add up to the size of a small block. */
+const HANDSHAKE_BYTES_MAX = 32_768;
+
 /** A program that reads a large file by range requests gets a different block each time, although all sizes are the same. */
-const lengthUnlessBlocks = ({ length, answerBytes }: Run): number =>
-  length > 0 && isBlock(answerBytes) ? 0 : length;
+const lengthUnlessBlocks = ({ length, answerBytes, hasHandshake }: Run): number => {
+  if (hasHandshake && answerBytes < HANDSHAKE_BYTES_MAX) return length;
+  return length > 0 && isBlock(answerBytes) ? 0 : length;
+};
 
 /** How many of the `requestCount` requests since `fromSecond` were the same, in REPEATS_UNIT. */
 export const repeatsAmong = (

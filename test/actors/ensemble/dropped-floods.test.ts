@@ -18,17 +18,20 @@ const opened = (scene: Scene, client: Address, atS: number, k: number): Talk => 
 
 type Sizes = (k: number) => readonly [request: number, answer: number];
 const SAME: Sizes = () => [120, 700];
+const BLOCKS: Sizes = () => [120, 4_096 + 290];
+const OVER_TLS = [SECRET, SECRET];
+const IN_PLAIN = ['GET /disk.img HTTP/1.1', 'HTTP/1.1 206 Partial Content'];
 
 /** 1,000 requests a second for three seconds, so many over each connection. */
 const asking =
-  (client: Address, sizes: Sizes, each: number, idleS = 0) =>
+  (client: Address, sizes: Sizes, each: number, idleS = 0, texts = OVER_TLS) =>
   (scene: Scene): void => {
     for (let first = 0; first < 3_000; first += each) {
       const line = opened(scene, client, first / 1_000 - idleS, first);
       for (let k = first; k < first + each; k += 1) {
         line.wait(Math.max(0, scene.beganUs + k * 1_000 - line.nowUs()));
-        line.say('client', sizes(k)[0], SECRET);
-        line.say('server', sizes(k)[1], SECRET);
+        line.say('client', sizes(k)[0], texts[0]);
+        line.say('server', sizes(k)[1], texts[1]);
       }
       line.close('client');
     }
@@ -127,8 +130,17 @@ test.each<[string, string, (scene: Scene) => void]>([
     'rate_limit',
     afterChecks(asking(STRANGER, (k) => [300 + (k % 7), 90], 500)),
   ],
-  ['a file that is read in blocks', 'rate_limit', asking(STRANGER, () => [120, 4_096 + 290], 500)],
-  ['the same, a connection for each', 'rate_limit', asking(STRANGER, () => [120, 4_096 + 290], 1)],
+  [
+    'a file that is read in blocks',
+    'rate_limit',
+    asking(STRANGER, (k) => (k % 500 === 0 ? [517, 3_000] : BLOCKS(k)), 500),
+  ],
+  ['the same, a connection for each', 'rate_limit', asking(STRANGER, BLOCKS, 1, 0, IN_PLAIN)],
+  [
+    'a flood of TLS handshakes of the size of a block',
+    'drop',
+    asking(STRANGER, () => [517, 4_500], 1),
+  ],
   ['a flood for a page larger than a block', 'drop', asking(STRANGER, () => [120, 5_500], 500)],
   ['calls through a relay', 'rate_limit', asking(STRANGER, () => [210, 210], 500)],
   ['a test of load by a colleague', 'rate_limit', asking(COLLEAGUE, SAME, 500)],
