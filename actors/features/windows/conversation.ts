@@ -85,8 +85,8 @@ export const E = {
   login: 14,
   /** Over TLS, the length of the initiator's first segment, in the low half of the word. */
   hello: 15,
-  /** The bytes that have followed the first segment of the newest request, in the high half. They wrap around. */
-  continued: 15,
+  /** In the high half, the low 16 bits of the sequence number at which the first segment of the newest request ends. */
+  firstEnd: 15,
 } as const;
 export const ENTRY_WORDS = 16;
 export const HALF_BITS = 16;

@@ -86,7 +86,7 @@ export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   const isTls = turn.helloBytes > 0;
   if (turn.asked) {
     const isFirstAnswer = turn.readBytes === turn.answerBytes;
-    extend(requests, p.payloadBytes + turn.continuedBytes, turn.readBytes, isTls && isFirstAnswer);
+    extend(requests, turn.askedBytes, turn.readBytes, isTls && isFirstAnswer);
   }
   if (!turn.closed) return;
   if (endsInRun(requests, turn)) extend(requests, requests.asked, turn.lastAnswerBytes);

@@ -205,11 +205,15 @@ const isRefusal = (
     ? isTurn && answerBytes <= DENIED_BYTES_MAX
     : p.speech === SPEECH.refusal && (p.payloadBytes > PROXY_BYTES || isOfProxy);
 
-/** The first segment of a large request is full, whatever follows it. The rest is known when the next request begins. */
+/**
+ * The first segment of a large request is full, whatever follows it. The rest is known when the next request begins. It is measured by
+ * sequence numbers, because a flood causes retransmissions and makes the sensor miss segments.
+ */
 const measureRequest = ({ turn, words }: Connections, at: number, p: Segment): void => {
-  const word = words[at + E.continued]!;
-  if (turn.asked) turn.continuedBytes = word >>> HALF_BITS;
-  words[at + E.continued] = turn.asked ? word & LOW_HALF : word + (p.payloadBytes << HALF_BITS);
+  const word = words[at + E.firstEnd]!;
+  const end = p.sequence + p.payloadBytes;
+  turn.askedBytes = words[at + E.bytes] === 0 ? 0 : (end - (word >>> HALF_BITS)) & LOW_HALF;
+  words[at + E.firstEnd] = (end << HALF_BITS) | (word & LOW_HALF);
 };
 
 /** Enough for a TLS handshake and a login. These turns count on every port, because a flood of them costs any server dearly. */
@@ -236,8 +240,10 @@ const listen = (table: Connections, at: number, p: Segment): void => {
     if (p.speech === SPEECH.secret && table.words[at + E.bytes]! === 0) {
       table.words[at + E.hello] = Math.min(LOW_HALF, p.payloadBytes);
     }
-    measureRequest(table, at, p);
-    if (turn.asked) countServiceTurn(table, at, p);
+    if (turn.asked) {
+      measureRequest(table, at, p);
+      countServiceTurn(table, at, p);
+    }
     if (p.speech === SPEECH.webRequest) {
       if ((p.webMarks & PACKET_MARK.parts) !== 0) turn.stalled = true;
       if ((p.webMarks & PACKET_MARK.passedOn) !== 0) turn.pages = -1;

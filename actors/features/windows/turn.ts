@@ -40,8 +40,8 @@ export type Turn = {
   isServiceCall: boolean;
   /** The size of the response that preceded this request. */
   readBytes: number;
-  /** The size of the previous request without its first segment, modulo 65,536. */
-  continuedBytes: number;
+  /** The size of this segment and of the previous request without its first one, modulo 65,536. */
+  askedBytes: number;
   /** The initiator makes the responder wait, for the first time in this conversation. */
   stalled: boolean;
   /** A suspected stall has ended at once: it was a ping, the end of a request, or a briefly full window. */
@@ -108,7 +108,7 @@ export const newTurn = (): Turn => ({
   asked: false,
   isServiceCall: false,
   readBytes: 0,
-  continuedBytes: 0,
+  askedBytes: 0,
   stalled: false,
   resumed: false,
   abandoned: 0,
@@ -143,7 +143,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.isServiceCall = false;
-  turn.continuedBytes = 0;
+  turn.askedBytes = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };
 

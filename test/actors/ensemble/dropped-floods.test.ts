@@ -73,6 +73,23 @@ const forged =
     scene.packets.splice(0, scene.packets.length, ...sent);
   };
 
+/** Every `nth` segment with the attacker's payload is captured so many times. */
+const captured =
+  (nth: number, times: number, attack: (scene: Scene) => void) =>
+  (scene: Scene): void => {
+    attack(scene);
+    let count = 0;
+    const all = scene.packets.splice(0).flatMap((one) => {
+      if (one.from !== STRANGER || !one.payload) return [one];
+      count += 1;
+      return Array.from({ length: count % nth === 0 ? times : 1 }, (_, serial) => ({
+        ...one,
+        serial,
+      }));
+    });
+    for (const one of all) scene.packets.push(one);
+  };
+
 /** The address belongs to a partner who makes 25 connections a second, for longer than the attack lasts. */
 const besidePartner =
   (attack: (scene: Scene) => void) =>
@@ -125,6 +142,20 @@ test.each<[string, string, (scene: Scene) => void]>([
     asking(STRANGER, (k) => [3_000 + (k % 7), 90], 500),
   ],
   ['a flood of one such batch', 'drop', asking(STRANGER, () => [3_000, 90], 500)],
+  [
+    'the same, of which the sensor misses segments',
+    'drop',
+    captured(
+      30,
+      0,
+      asking(STRANGER, () => [3_000, 90], 500),
+    ),
+  ],
+  [
+    'a flood whose requests are retransmitted',
+    'drop',
+    captured(10, 2, asking(STRANGER, SAME, 500)),
+  ],
   [
     'small events after many checks',
     'rate_limit',
