@@ -70,6 +70,13 @@ describe.each([
   });
 });
 
+test.each([
+  ['a prefix of the site', '2a01:4f8:7:46::93.184.7.7', '2a01:4f8:7:c8::9'],
+  ['the well-known prefix', '64:ff9b::93.184.7.7', '64:ff9b::130.60.200.9'],
+])('an IPv4 client that is translated into %s is external', async (_, client, server) => {
+  expect(await answersTo(asking(1_000, 3), client, server)).toEqual(['dos: drop']);
+});
+
 test('the unknown address is at no site', () => {
   const view = recordsOf(Uint8Array.of(...address('::'), ...address('130.60.1.5')));
   expect([haveOnePrefix(view, 0, 16), haveOnePrefix(view, 16, 0)]).toEqual([false, false]);
