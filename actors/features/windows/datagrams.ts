@@ -95,7 +95,7 @@ const isPacked = (answerBytes: number, askedBytes: number): boolean =>
   answerBytes >= PACKED_BYTES_MIN && answerBytes >= PACKED_TIMES * askedBytes;
 
 /**
- * Whether the current datagram is at least twice as large as its request and goes to a public address. Such a request is presumed to
+ * Whether the current datagram is at least twice as large as its request and goes to an external host. Such a request is presumed to
  * have had a spoofed source.
  */
 export const isAmplified = (

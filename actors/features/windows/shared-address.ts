@@ -23,7 +23,7 @@ export type Clients = {
   sizes: number;
   sizesBefore: number;
   periodSecond: number;
-  /** When it last passed on somebody else's web request from a private address; 0 = never. */
+  /** When it last passed on somebody else's web request from an internal address; 0 = never. */
   proxySecond: number;
   /** When one of its windows last showed connections with many hosts; 0 = never. */
   busySecond: number;
