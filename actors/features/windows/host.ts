@@ -142,6 +142,8 @@ export type Host = Counted &
     datagramLoginSecond: number;
     /** When a login was last refused by a service that has not let its client in before. */
     strangerSecond: number;
+    /** Hash of the ends and the port of such a refusal by SSH, until a login there follows it; 0 = none. */
+    firstRefusal: number;
     /** How many refused logins are still excused as typos by the host's successful logins (logins.ts). */
     typosDue: number;
     /** The TTL of the newest traceroute probe, and the number of probes with that TTL. */
@@ -201,6 +203,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     authPort: 0,
     datagramLoginSecond: 0,
     strangerSecond: 0,
+    firstRefusal: 0,
     typosDue: 0,
     systems: 0,
     systemsBefore: 0,
@@ -261,7 +264,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetClients(host);
   forgetAnswerSizes(host);
   forgetVisits(host);
-  host.datagramLoginSecond = host.strangerSecond = host.typosDue = 0;
+  host.datagramLoginSecond = host.strangerSecond = host.firstRefusal = host.typosDue = 0;
   host.botSecond = host.fresh = host.freshUs = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
   host.refused.fill(0);

@@ -6,7 +6,7 @@ import { isKept } from './failures.ts';
 import { FTP, haveTransferred } from './ftp-transfers.ts';
 import { type Host, isNewRefusal } from './host.ts';
 import { isProxy } from './shared-address.ts';
-import { mix, pairOfEquals } from './sketch.ts';
+import { mix, pair, pairOfEquals } from './sketch.ts';
 import { isTold } from './told-services.ts';
 import { isWeb, type Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
@@ -134,6 +134,7 @@ export const noteWork = (
   const ends = pairOfEquals(sourceHash, destinationHash);
   if (works) acquaint(windows.ownCalls, ends, workedAt(port), second);
   acquaint(windows.ownCalls, ends, admittedAt(port), second);
+  if (client?.firstRefusal === pair(ends, port)) client.firstRefusal = 0;
   if (isIn && turn.closed && client?.authPort === port) {
     client.typosDue = Math.min(TYPOS_DUE_MAX, client.typosDue + TYPOS_PER_LOGIN);
   }
@@ -142,6 +143,17 @@ export const noteWork = (
 const isRemembered = (windows: Windows, what: number): boolean => {
   const { sourceHash, destinationHash } = windows.segment;
   return isKept(windows, windows.ownCalls, pairOfEquals(sourceHash, destinationHash), what);
+};
+
+/**
+ * Notes a refusal by a service that has not let the client in before. A script may try an SSH key before it installs it, so one
+ * refused session counts only if another follows before a login there.
+ */
+const noteStranger = ({ segment }: Windows, host: Host, turn: Turn, port: number): void => {
+  const isSsh = turn.speech === SPEECH.ssh;
+  if (!isSsh || host.firstRefusal !== 0) host.strangerSecond = segment.second;
+  if (isSsh)
+    host.firstRefusal = pair(pairOfEquals(segment.sourceHash, segment.destinationHash), port);
 };
 
 /** The weight of a login that a proxy has forwarded. Its users together mistype as often as one machine guesses. */
@@ -174,6 +186,6 @@ export const countLogins = (
   if (logins === 0) return;
   plus(host, C.authSessions, weight * logins);
   host.authPort = servicePort;
-  if (logins > 0 && !isKnown) host.strangerSecond = windows.segment.second;
+  if (logins > 0 && !isKnown) noteStranger(windows, host, turn, servicePort);
   if (windows.segment.protocol === UDP) host.datagramLoginSecond = windows.segment.second;
 };

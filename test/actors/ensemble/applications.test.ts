@@ -168,6 +168,18 @@ test.each([
 });
 
 test.each([
+  ['there', 22, 'rate_limit'],
+  ['at another port', 2_222, 'drop'],
+])('a stranger who logs in %s after each refused SSH key', async (_, port, action) => {
+  const incidents = await incidentsOf((scene) => {
+    const series = { client: STRANGER, count: 16, perSecond: 2 };
+    connect(scene, { ...series, port: 22 }, overSsh(52));
+    connect(scene, { ...series, port, fromS: 0.25 }, overSsh(28));
+  });
+  expect(incidents.map((one) => one.action)).toEqual([action]);
+});
+
+test.each([
   ['one after the other', 3],
   ['at the same time', 0],
 ])('each of two hosts that flood a server is dropped: %s', async (_, fromS) => {
