@@ -1,5 +1,5 @@
 /**
- * Whether a client repeats one request and gets the same response. Only sizes are compared, so this also works over TLS. Legitimate
+ * Whether a client repeats one request and gets the same response. Over TLS only sizes can be compared. Legitimate
  * busy programs request or send different things.
  */
 import { REPEATS_MAX, REPEATS_UNIT } from '#proto/flow-batch.ts';
@@ -16,23 +16,31 @@ type Run = {
 };
 
 /** One run of requests with their answers, and one of whole connections, as they were in `second`. */
-export type Repeats = { readonly requests: Run; readonly connections: Run; second: number };
+export type Repeats = {
+  readonly requests: Run;
+  readonly connections: Run;
+  /** The hash of the newest path, and a count of the requests whose path differed from the one before. */
+  readonly paths: { newest: number; length: number };
+  second: number;
+};
 
 export const newRepeats = (): Repeats => ({
   requests: { asked: 0, answerBytes: 0, length: 0, hasHandshake: false },
   connections: { asked: 0, answerBytes: 0, length: 0, hasHandshake: false },
+  paths: { newest: 0, length: 0 },
   second: 0,
 });
 
 export const forgetRepeats = (repeats: Repeats): void => {
   repeats.requests.length = repeats.connections.length = repeats.second = 0;
+  repeats.paths.newest = repeats.paths.length = 0;
 };
 
 /** The share of a run that is left after a second. A run thus covers about ten seconds, and a monitor's checks never add up. */
 const KEPT_SHARE = 0.9;
 
 /** A run loses at least one for each second. Rounding alone takes that only once, however long the client has paused. */
-const shorten = (run: Run, seconds: number): void => {
+const shorten = (run: { length: number }, seconds: number): void => {
   const kept = Math.floor(run.length * KEPT_SHARE ** seconds);
   run.length = Math.max(0, Math.min(kept, run.length - seconds));
 };
@@ -41,6 +49,7 @@ const age = (repeats: Repeats, second: number): void => {
   if (second <= repeats.second) return;
   shorten(repeats.requests, second - repeats.second);
   shorten(repeats.connections, second - repeats.second);
+  shorten(repeats.paths, second - repeats.second);
   repeats.second = second;
 };
 
@@ -77,6 +86,13 @@ const extend = (
 const endsInRun = ({ asked, answerBytes }: Run, turn: Turn): boolean =>
   turn.lastAnswerBytes === answerBytes && turn.initiatorBytes % asked === 0;
 
+/** Hashes and numbers give different objects names of one length. The query is left out, because floods vary it to bypass caches. */
+const notePath = ({ paths }: Repeats, hash: number): void => {
+  if (hash === 0 || hash === paths.newest) return;
+  if (paths.newest !== 0) paths.length = Math.min(LENGTH_MAX, paths.length + 1);
+  paths.newest = hash;
+};
+
 /** Follows a packet of a conversation that the client has begun. */
 export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   // A spoofing sender can fake responses through its acknowledgement numbers.
@@ -87,6 +103,7 @@ export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   if (turn.asked) {
     const isFirstAnswer = turn.readBytes === turn.answerBytes;
     extend(requests, turn.askedBytes, turn.readBytes, isTls && isFirstAnswer);
+    notePath(repeats, p.pathHash);
   }
   if (!turn.closed) return;
   if (endsInRun(requests, turn)) extend(requests, requests.asked, turn.lastAnswerBytes);
@@ -150,7 +167,8 @@ export const repeatsAmong = (
   fromSecond: number,
 ): number => {
   if (repeats.second < fromSecond) return 0;
-  const { requests, connections } = repeats;
+  const { requests, connections, paths } = repeats;
   const longest = Math.max(lengthUnlessBlocks(requests), lengthUnlessBlocks(connections));
-  return Math.floor(Math.min(requestCount, longest) / REPEATS_UNIT);
+  const sameCount = Math.max(0, longest - paths.length);
+  return Math.floor(Math.min(requestCount, sameCount) / REPEATS_UNIT);
 };

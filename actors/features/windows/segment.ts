@@ -22,6 +22,8 @@ export type Segment = {
   /** The sender is in a peer-to-peer network for files or updates. */
   isShared: boolean;
   nameHash: number;
+  /** Hash of the path of a plain HTTP request; 0 = none. */
+  pathHash: number;
   clientHash: number;
   windowBytes: number;
   ttl: number;
@@ -57,6 +59,7 @@ export const newSegment = (): Segment => ({
   speech: 0,
   isShared: false,
   nameHash: 0,
+  pathHash: 0,
   clientHash: 0,
   windowBytes: 0,
   ttl: 0,
@@ -117,6 +120,7 @@ export const readSegment = (p: Segment, view: DataView, row: number, second: num
   p.isShared =
     p.speech === SPEECH.updates || (view.getUint32(at + P.doubts, true) & DOUBT.shares) !== 0;
   p.nameHash = view.getUint32(at + P.nameHash, true);
+  p.pathHash = p.speech === SPEECH.webRequest ? view.getUint32(at + P.domainHead, true) : 0;
   p.clientHash = view.getUint32(at + P.clientHash, true);
   p.ttl = view.getUint8(at + P.ttl);
   const marks = view.getUint8(at + P.marks);
