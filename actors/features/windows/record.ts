@@ -154,6 +154,16 @@ export const withholdFresh = (view: DataView, row: number, host: Host, nowUs: nu
   return fresh;
 };
 
+/** From this many connections without data, `math` flags their source. */
+const UNUSED_MIN = 100;
+const FIRST_USE_US = 3e6;
+
+/** Whether a source has just opened many connections, and may still use them. A busy client opens all before it writes to the first. */
+export const mayStillSpeak = (sums: Sums, nowUs: number): boolean =>
+  sums[C.handshakes]! >= UNUSED_MIN &&
+  sums[C.payloadBytes] === 0 &&
+  nowUs - firstUsOf(sums) < FIRST_USE_US;
+
 /** `row` of `view` must be zeroed. Spans are in whole seconds, `fromSecond` the first of them. */
 export const writeWindow = (
   view: DataView,

@@ -32,7 +32,14 @@ import { clearHostTable, find, forget, type HostTable, newHostTable, touch } fro
 import { describeWindow } from './initiators.ts';
 import { floodedNetworks, writeNetwork } from './networks.ts';
 import { type Border, newBorder } from './one-way.ts';
-import { type Entropies, entropiesOf, newEntropies, withholdFresh, writeWindow } from './record.ts';
+import {
+  type Entropies,
+  entropiesOf,
+  mayStillSpeak,
+  newEntropies,
+  withholdFresh,
+  writeWindow,
+} from './record.ts';
 import { forgetRelations, moveRelations } from './relations.ts';
 import { newRoutines, type Routines } from './routines.ts';
 import { newSegment, type Segment } from './segment.ts';
@@ -194,6 +201,10 @@ const emitSpan = (
   const { sums, entropies, second, pendingCount: row } = windows;
   const unit = ring === FINE ? 1 : COARSE_SECONDS;
   sumRing(host, ring, fromSecond / unit, Math.floor(second / unit), sums);
+  if (spanMs === 10_000 && host.side === 'source' && mayStillSpeak(sums, nowUs)) {
+    windows.isWithheld = true;
+    return;
+  }
   if (!entropies.isKnown) entropiesOf(host, entropies);
   writeWindow(windows.pendingView, row, host, sums, entropies, spanMs, fromSecond);
   const withheld =

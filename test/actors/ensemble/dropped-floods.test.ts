@@ -37,6 +37,30 @@ const asking =
     }
   };
 
+/** 1,000 plain requests a second for three seconds, all of one size and with the same response. */
+const lookingUp =
+  (urlOf: (k: number) => string) =>
+  (scene: Scene): void => {
+    const line = opened(scene, STRANGER, 0, 0);
+    for (let k = 0; k < 3_000; k += 1) {
+      line.wait(Math.max(0, scene.beganUs + k * 1_000 - line.nowUs()));
+      line.say('client', 120, `HEAD ${urlOf(10_000 + k)} HTTP/1.1\r\n`);
+      line.say('server', 150, 'HTTP/1.1 200 OK');
+    }
+  };
+
+/** 300 connections at once, which are first used after a pause. */
+const pausing =
+  (pauseS: number) =>
+  (scene: Scene): void => {
+    for (let k = 0; k < 300; k += 1) {
+      const line = opened(scene, STRANGER, k / 10_000, k);
+      line.wait(pauseS * 1e6);
+      line.say('client', 300 + k, SECRET);
+      line.say('server', 700, SECRET);
+    }
+  };
+
 /** Requests that never end, over so many connections. */
 const waiting =
   (client: Address, count: number) =>
@@ -173,6 +197,10 @@ test.each<[string, string, (scene: Scene) => void]>([
     asking(STRANGER, () => [517, 4_500], 1),
   ],
   ['a flood for a page larger than a block', 'drop', asking(STRANGER, () => [120, 5_500], 500)],
+  ['lookups of different objects', 'rate_limit', lookingUp((k) => `/objects/${k}`)],
+  ['a flood that varies its query', 'drop', lookingUp((k) => `/objects?${k}`)],
+  ['connections that are used after two seconds', 'rate_limit', pausing(2)],
+  ['connections that stay unused for long', 'drop', pausing(20)],
   ['calls through a relay', 'rate_limit', asking(STRANGER, () => [210, 210], 500)],
   ['a test of load by a colleague', 'rate_limit', asking(COLLEAGUE, SAME, 500)],
   ['a flood from behind a NAT', 'rate_limit', besideReader(asking(STRANGER, SAME, 500))],
