@@ -152,8 +152,8 @@ const isRemembered = (windows: Windows, what: number): boolean => {
 const noteStranger = ({ segment }: Windows, host: Host, turn: Turn, port: number): void => {
   const isSsh = turn.speech === SPEECH.ssh;
   if (!isSsh || host.firstRefusal !== 0) host.strangerSecond = segment.second;
-  if (isSsh)
-    host.firstRefusal = pair(pairOfEquals(segment.sourceHash, segment.destinationHash), port);
+  if (!isSsh) return;
+  host.firstRefusal = pair(pairOfEquals(segment.sourceHash, segment.destinationHash), port);
 };
 
 /** The weight of a login that a proxy has forwarded. Its users together mistype as often as one machine guesses. */

@@ -158,9 +158,12 @@ export const withholdFresh = (view: DataView, row: number, host: Host, nowUs: nu
 const UNUSED_MIN = 100;
 const FIRST_USE_US = 3e6;
 
-/** Whether a source has just opened many connections, and may still use them. A busy client opens all before it writes to the first. */
+/**
+ * Whether a source has just opened many connections, and may still use them. A busy client opens all before it writes to the first. A
+ * flood that closes its connections gets no such time.
+ */
 export const mayStillSpeak = (sums: Sums, nowUs: number): boolean =>
-  sums[C.handshakes]! >= UNUSED_MIN &&
+  sums[C.handshakes]! - sums[C.fin]! - sums[C.rst]! >= UNUSED_MIN &&
   sums[C.payloadBytes] === 0 &&
   nowUs - firstUsOf(sums) < FIRST_USE_US;
 

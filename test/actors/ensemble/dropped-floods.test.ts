@@ -4,6 +4,7 @@ import type { Address } from '#test/lab/packet.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { type Talk, talk } from '#test/lab/talk.ts';
+import { actionOf } from '../../../bench/detection/evaluation/incidents.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const [STRANGER, COLLEAGUE] = [address('93.184.7.7'), address('10.9.0.7')];
@@ -219,4 +220,14 @@ test.each<[string, string, (scene: Scene) => void]>([
   const scenario = { ...scenarioNamed('coffee-break'), views, make };
   const { incidents } = await judgeVariant(scenario, 'development', 1, false);
   expect(new Set(incidents.map((one) => one.action))).toEqual(new Set([action]));
+});
+
+test('a flood that closes its connections unused is dropped without that wait', async () => {
+  const make = (scene: Scene): void => {
+    for (let k = 0; k < 5_000; k += 1) opened(scene, STRANGER, k / 1_000, k).close('client');
+  };
+  const scenario = { ...scenarioNamed('coffee-break'), views: { oneWay: false, v6: false }, make };
+  const { told } = await judgeVariant(scenario, 'development', 1, false);
+  const drop = told.find(({ id, payload }) => actionOf(id, payload) === 'drop')!;
+  expect(drop.readUs / 1_000 - drop.payload.first_seen_ms).toBeLessThan(2_000);
 });
