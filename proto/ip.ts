@@ -191,6 +191,8 @@ const samePrefix = (a: Address, b: Address, bits: number): boolean => {
   return ((a[whole]! ^ b[whole]!) & maskOf(bits & 7)) === 0;
 };
 
+export const PORT_MAX = 65_535;
+
 /** The start of the ephemeral port range. */
 export const CLIENT_PORT_FROM = 32_768;
 

@@ -29,3 +29,6 @@ export const LINE_PORTS: ReadonlySet<number> = new Set([
 
 /** Ports where the client waits for the server's greeting: FTP, SMTP, POP3, IMAP, MySQL. */
 export const GREETING_PORTS: ReadonlySet<number> = new Set([21, 25, 110, 143, 587, 3306]);
+
+/** Linux and Flannel send VXLAN to this port, instead of the one that IANA has assigned. */
+export const LINUX_VXLAN_PORT = 8472;

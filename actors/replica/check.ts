@@ -1,8 +1,10 @@
 /** Checks the addresses and timeouts, and reports the size of the quorum, before the start. */
+
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { quorum } from '#proto/consensus/quorum.ts';
 import { parseGenesis } from '#proto/genesis.ts';
+import { PORT_MAX } from '#proto/ip.ts';
 import {
   actorsOf,
   type CheckMessage,
@@ -12,8 +14,6 @@ import {
   type TopologyWarn,
 } from '#runtime/topology/view.ts';
 import { type ReplicaConfig, TIMEOUT_MS } from './config.ts';
-
-const PORT_MAX = 65_535;
 
 /** Judges only the usual forms. libp2p knows rarer ones, but loading its parser here would slow every start. */
 const isMalformed = (address: string): boolean => {

@@ -1,5 +1,7 @@
 /** The section `nodes` of a topology: the machines over which its tree is spread. */
+
 import { z } from 'zod';
+import { PORT_MAX } from '#proto/ip.ts';
 
 export const word = z
   .string()
@@ -11,8 +13,6 @@ export const word = z
 const address = z
   .string()
   .regex(/^\/(ip4|ip6|dns4|dns6)\/[^/]+\/tcp\/\d+$/, 'expected /ip4/10.0.0.2/tcp/7400');
-
-const PORT_MAX = 65_535;
 
 /** If no nodes are listed, the whole tree runs in one process. */
 export const nodesSection = z

@@ -1,11 +1,10 @@
 /** Makes the rule of a policy from the words of the command line. Pure; each error names its option. */
-import { type Cidr, canonicalText, formatCidr, parseCidr, parseIp } from '#proto/ip.ts';
+import { type Cidr, canonicalText, formatCidr, PORT_MAX, parseCidr, parseIp } from '#proto/ip.ts';
 import { checkPolicyRule, type PolicyRule, type PolicyTarget } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
 const ACTIONS = ['drop', 'reject', 'rate_limit'] as const;
 const DIRECTIONS = ['ingress', 'egress'] as const;
-const PORT_MAX = 65_535;
 
 /** The option values as given on the command line. */
 export type Words = {

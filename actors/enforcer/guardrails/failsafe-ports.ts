@@ -1,4 +1,5 @@
 /** Ports of the node itself that stay open whatever a policy says. Pure. */
+import { PORT_MAX } from '#proto/ip.ts';
 
 /** Both ends included. */
 export type FailsafePorts = {
@@ -9,7 +10,6 @@ export type FailsafePorts = {
 
 /** `tcp/22` or `udp/67-68`. */
 export const FAILSAFE_PATTERN = /^(tcp|udp)\/(\d{1,5})(?:-(\d{1,5}))?$/;
-const PORT_MAX = 65_535;
 
 /** ssh, DHCP for both families, p2p, the API, PostgreSQL, CockroachDB, Kafka, flows that routers send. */
 export const FAILSAFE_DEFAULT: readonly string[] = [

@@ -3,8 +3,10 @@
  * filters (https://www.wireshark.org/docs/man-pages/wireshark-filter.html). Only addresses and numbers get into them, no text of a
  * detector.
  */
+
 import { z } from 'zod';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
+import { PORT_MAX } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
 import { COUNTED_AT } from '../flow-times.ts';
 import { type Ends, endsOf } from './ends.ts';
@@ -26,7 +28,6 @@ export type Selection = Ends & {
 };
 
 const PORTS_MAX = 8;
-const PORT_MAX = 65_535;
 const SOLE_SHARE = 0.9;
 const OF_SYN = ['halfOpen', 'synPerHandshake'];
 /** A larger share of a window's packets is taken to be part of the attack, not background traffic. */

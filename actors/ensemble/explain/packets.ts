@@ -1,7 +1,9 @@
 /** How to find the packets of an incident, or for flow records and logs, the entries to look for. */
+
 import { z } from 'zod';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
+import { LINUX_VXLAN_PORT } from '#proto/service-ports.ts';
 import { quoted } from '#runtime/cli/shell-words.ts';
 import { COUNTED_AT } from '../flow-times.ts';
 import { instant } from './figures.ts';
@@ -108,8 +110,8 @@ const reading = (path: string, program: string, rest: string): string => {
     : `${unpacker} -dc ${file} | ${program} -r - ${rest}`;
 };
 
-/** Linux and Flannel send VXLAN to port 8472. The sensor decapsulates it there, but Wireshark does so only when it is told to. */
-const TSHARK = 'tshark -n -d udp.port==8472,vxlan';
+/** The sensor decapsulates VXLAN on this port, but Wireshark does so only when it is told to. */
+const TSHARK = `tshark -n -d udp.port==${LINUX_VXLAN_PORT},vxlan`;
 
 const commandsOf = (payload: AnomalyPayload, { bpf, display }: Filter): Packets['commands'] => {
   const { source, path } = payload.capture;

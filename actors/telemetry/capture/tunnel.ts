@@ -5,7 +5,9 @@
  * Anyone on the Internet can forge a tunnel packet, and its inner addresses would become evidence against innocent hosts. A tunnel is
  * therefore decapsulated only if its sender's address is not globally routable or is listed in the configuration.
  */
+
 import { type Cidr, contains, parseCidr, parseIp } from '#proto/ip.ts';
+import { LINUX_VXLAN_PORT } from '#proto/service-ports.ts';
 import type { Frame } from './framing.ts';
 import { ethernet, ethertype, NONE, ppp } from './link.ts';
 
@@ -13,8 +15,8 @@ import { ethernet, ethertype, NONE, ppp } from './link.ts';
 export const NO_TUNNEL = -10;
 
 const PROTOCOL = { ipv4: 4, udp: 17, ipv6: 41, gre: 47 } as const;
-/** The ports that IANA has assigned, and those that Linux (VXLAN) and MikroTik (TZSP) use. */
-const PORT = { gtp: 2152, vxlan: 4789, geneve: 6081, vxlanOfLinux: 8472, tzsp: 37_008 } as const;
+/** The ports that IANA has assigned, and the one that MikroTik uses for TZSP. */
+const PORT = { gtp: 2152, vxlan: 4789, geneve: 6081, tzsp: 37_008 } as const;
 const ETHERNET_INSIDE = 0x6558;
 /** The size of the smallest UDP tunnel header. */
 const HEADER_BYTES = 8;
@@ -105,7 +107,7 @@ const gre: Opener = (frame, at, end) => {
 const openerOf = (port: number): Opener | undefined => {
   switch (port) {
     case PORT.vxlan:
-    case PORT.vxlanOfLinux:
+    case LINUX_VXLAN_PORT:
       return vxlan;
     case PORT.geneve:
       return geneve;

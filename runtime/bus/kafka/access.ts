@@ -1,12 +1,14 @@
 /** The connection settings for a Kafka cluster: its brokers, TLS and authentication. */
+
 import { z } from 'zod';
+import { PORT_MAX } from '#proto/ip.ts';
 
 const file = (what: string) =>
   z.string().min(1).optional().describe(`${what}; relative to the working directory`);
 
 export const hasImpossiblePort = (broker: string): boolean => {
   const port = Number(broker.slice(broker.lastIndexOf(':') + 1));
-  return port < 1 || port > 65_535;
+  return port < 1 || port > PORT_MAX;
 };
 
 /** Container names may contain underscores, so the check rejects only what cannot be a host, such as a URL or a list. */

@@ -3,6 +3,7 @@
  * is denied to it. This is needed because `ipBlock.except` takes only networks, and an address that appears in two
  * objects is allowed by one of them. Pure.
  */
+import { PORT_MAX } from '#proto/ip.ts';
 import { canonicalJson } from '#proto/json.ts';
 import { addressText, type Family, type FirewallRule } from '../firewall-rules.ts';
 
@@ -30,7 +31,6 @@ export type Piece = Network & {
   readonly ports: PortSet | undefined;
 };
 
-export const PORT_MAX = 65_535;
 const BITS = { 4: 32, 6: 128 } as const;
 
 export const networkText = ({ family, low, prefix }: Network): string =>

@@ -5,13 +5,12 @@
  * Each protocol has interval sets of its own. Where the protocol is a part of their elements, nft 1.0.6 asks the kernel to swap
  * the bytes of that one byte, and newer kernels refuse the rule.
  */
+import { PORT_MAX } from '#proto/ip.ts';
 import { addressText, type Family, type FirewallRule } from '../firewall-rules.ts';
 import type { Layout, SetMember, SetSpec } from '../set-elements.ts';
 import { kindOf } from './table.ts';
 
 type Shape = 'host' | 'net' | 'proto' | 'protos' | 'port' | 'ports';
-
-const PORT_MAX = 65_535;
 
 const shapeOf = ({ low, high, protocol, ports, effect }: FirewallRule): Shape => {
   // Exempt hosts and networks share one set, so that a limit needs one rule for them.
