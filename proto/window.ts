@@ -18,6 +18,9 @@ export const networkOf = (address: Address): Cidr => {
   return { address: masked(address, bits), bits };
 };
 
+/** From this many connections without data in ten seconds, `math` flags their source. */
+export const UNUSED_LIMIT = 100;
+
 /** A window counts repeated requests by the hundred. */
 export const REPEATS_UNIT = 100;
 /** The count of repeated requests must fit into one byte. */

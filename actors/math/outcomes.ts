@@ -5,7 +5,7 @@
  */
 import { repeatedRequests, WINDOW } from '#proto/flow-batch.ts';
 import type { Threat } from '#proto/threats.ts';
-import { isInternal } from '#proto/window.ts';
+import { isInternal, UNUSED_LIMIT } from '#proto/window.ts';
 
 export type Outcome = {
   readonly threat: Threat;
@@ -20,7 +20,6 @@ const { get } = WINDOW;
 /** The counts that score 0.5 in a window of 10 s. */
 const FAILURES_LIMIT = 20;
 const REFUSALS_LIMIT = 8;
-const EMPTY_LIMIT = 100;
 const REPEATED_LIMIT = 2_000;
 /** The limit for a window of 60 s. It is slightly below the 150 workers that Apache has on Debian. */
 const WAITING_LIMIT = 140;
@@ -48,7 +47,7 @@ export const outcomesOf = (view: DataView, row: number): readonly Outcome[] => {
       value: get.authSessions(view, row),
     },
     {
-      ...{ threat: 'dos', feature: 'walk.unusedConnections', limit: EMPTY_LIMIT },
+      ...{ threat: 'dos', feature: 'walk.unusedConnections', limit: UNUSED_LIMIT },
       value: isEmpty ? get.handshakes(view, row) : 0,
     },
     {

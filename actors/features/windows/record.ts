@@ -1,5 +1,7 @@
 /** Writes one window of one host as a WINDOW record. */
+
 import { REPEATS_MAX, REPEATS_UNIT, WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
+import { UNUSED_LIMIT } from '#proto/window.ts';
 import { isSurge } from './bots.ts';
 import { C, type Counter, firstUsOf, lastUsOf, type Sums } from './counters.ts';
 import { peersOf } from './crowd.ts';
@@ -154,8 +156,6 @@ export const withholdFresh = (view: DataView, row: number, host: Host, nowUs: nu
   return fresh;
 };
 
-/** From this many connections without data, `math` flags their source. */
-const UNUSED_MIN = 100;
 const FIRST_USE_US = 3e6;
 
 /**
@@ -163,7 +163,7 @@ const FIRST_USE_US = 3e6;
  * flood that closes its connections gets no such time.
  */
 export const mayStillSpeak = (sums: Sums, nowUs: number): boolean =>
-  sums[C.handshakes]! - sums[C.fin]! - sums[C.rst]! >= UNUSED_MIN &&
+  sums[C.handshakes]! - sums[C.fin]! - sums[C.rst]! >= UNUSED_LIMIT &&
   sums[C.payloadBytes] === 0 &&
   nowUs - firstUsOf(sums) < FIRST_USE_US;
 
