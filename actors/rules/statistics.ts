@@ -22,8 +22,7 @@ import {
   retries,
   unasked,
 } from '#proto/unsolicited.ts';
-import type { WindowStatistic } from '#proto/window.ts';
-import { isInternal, isPeerInternal } from '#proto/window.ts';
+import { isInternal, isPeerInternal, type WindowStatistic } from '#proto/window.ts';
 
 /** `vectors` holds the feature vectors of the whole batch. */
 export type FlowStatistic = (view: DataView, row: number, vectors: Float32Array) => number;

@@ -233,7 +233,10 @@ const bring = async (
   const faults = entries.map((entry) => admit(site, entry, atMs));
   const { written, leftOut } = await writeAccepted(site);
   if (!written.ok) site.sets = undefined;
-  site.writeFault = written.ok ? undefined : written.error;
+  // The program's whole output is left out, because it may quote thousands of elements.
+  site.writeFault = written.ok
+    ? undefined
+    : { code: written.error.code, reason: written.error.reason };
   for (const { id, appliedAtMs, expiresMs } of entries) {
     if (written.ok) site.owed.delete(id);
     else if (appliedAtMs > 0 || site.owed.has(id)) site.owed.set(id, expiresMs);
@@ -336,9 +339,7 @@ export const setBackend = (
       for (const id of ended) forget(site, id);
       return bring(site, entries, ended, atMs);
     },
-    // The program's whole output is left out, because it may quote thousands of elements.
-    writeFault: () =>
-      site.writeFault && { code: site.writeFault.code, reason: site.writeFault.reason },
+    writeFault: () => site.writeFault,
     inspect: (atMs) => census(site, atMs),
     limitations: () => [...driver.limitations(), ...(site.isForgetful ? [FORGETFUL] : [])],
     clear: async () => {

@@ -150,9 +150,11 @@ const isRemembered = (windows: Windows, what: number): boolean => {
  * refused session counts only if another follows before a login there.
  */
 const noteStranger = ({ segment }: Windows, host: Host, turn: Turn, port: number): void => {
-  const isSsh = turn.speech === SPEECH.ssh;
-  if (!isSsh || host.firstRefusal !== 0) host.strangerSecond = segment.second;
-  if (!isSsh) return;
+  if (turn.speech !== SPEECH.ssh) {
+    host.strangerSecond = segment.second;
+    return;
+  }
+  if (host.firstRefusal !== 0) host.strangerSecond = segment.second;
   host.firstRefusal = pair(pairOfEquals(segment.sourceHash, segment.destinationHash), port);
 };
 

@@ -30,15 +30,13 @@ const isListening = (view: DataView, row: number): boolean =>
   get.unansweredUdp(view, row) >= unasked(view, row) / 2 &&
   Math.max(get.distinctPeers(view, row), get.flows(view, row)) <= STREAMS_MAX;
 
-/** The members of a cluster probe each other all the time, and keep doing so when some of them are down. */
-const isFromOutside = (view: DataView, row: number): boolean => !isPeerInternal(view, row);
-
 const isFlooded = (view: DataView, row: number): boolean =>
   get.spanMs(view, row) === NETWORK_SPAN_MS &&
   windowSide(view, row) === 'destination' &&
   unasked(view, row) >= Math.max(UNASKED_MIN, UNASKED_SHARE_MIN * get.packets(view, row)) &&
   isFlood(view, row) === 1 &&
-  isFromOutside(view, row) &&
+  // The members of a cluster probe each other all the time, and keep doing so when some of them are down.
+  !isPeerInternal(view, row) &&
   !isListening(view, row);
 
 const networkAt = remembering((host) => hex(networkOf(host).address));
