@@ -1,11 +1,13 @@
 /** A balancer asks in the name of all visitors, and a connection may last for days: neither is an attack by itself. */
+
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { type Address, TCP } from '#test/lab/packet.ts';
+import { TCP } from '#test/lab/packet.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+import { refusedLogins } from './forwarded-logins.ts';
 
 const OFFICE = scenarioNamed('coffee-break');
 const { syn, ack, rst } = TCP_FLAG;
@@ -13,21 +15,6 @@ const { syn, ack, rst } = TCP_FLAG;
 const answersTo = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
   const { incidents } = await judgeVariant({ ...OFFICE, make }, 'test', 21, true);
   return incidents.map(({ threat, action }) => `${threat}: ${action}`);
-};
-
-/** For two minutes, each with another password, and said to be of another visitor. */
-const refusedLogins = (scene: Scene, client: Address, perSecond: number): void => {
-  for (let i = 0; i < 120 * perSecond; i += 1) {
-    const atUs = scene.beganUs + (i * 1e6) / perSecond;
-    const line = talk(scene, { client, server: scene.inside(9), port: 8080, atUs, tripUs: 400 });
-    const form = `email=kim${i}&password=${scene.rng.between(1e6, 1e9)}`;
-    const head = `Host: shop\r\nX-Forwarded-For: 203.0.113.${i % 250}\r\nContent-Length: ${form.length}`;
-    const request = `POST /login HTTP/1.1\r\n${head}\r\n\r\n${form}`;
-    line.open();
-    line.say('client', request.length, request);
-    line.say('server', 300, 'HTTP/1.1 401 Unauthorized');
-    line.close('server');
-  }
 };
 
 test('a balancer whose visitors mistype twenty passwords a minute guesses none', async () => {

@@ -1,4 +1,5 @@
 /** A site whose hosts have public addresses, as nearly every site with IPv6 has, is judged like one with private addresses. */
+
 import { describe, expect, test } from 'vitest';
 import { recordsOf } from '#proto/flow-batch.ts';
 import { haveOnePrefix } from '#proto/private-networks.ts';
@@ -6,6 +7,7 @@ import { incidentsOf } from '#test/kit/traffic/staged.ts';
 import type { Address } from '#test/lab/packet.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { ask, talk } from '#test/lab/talk.ts';
+import { refusedLogins } from './forwarded-logins.ts';
 
 type Work = (scene: Scene, client: Address, server: Address) => void;
 
@@ -28,18 +30,7 @@ const pool: Work = (scene, client, server) => {
   }
 };
 
-const balancer: Work = (scene, client, server) => {
-  for (let k = 0; k < 40; k += 1) {
-    const line = talk(scene, { client, server, port: 8_080, atUs: scene.beganUs + k * 3e6 });
-    const form = `email=kim${k}&password=${scene.rng.between(1e6, 1e9)}`;
-    const head = `X-Forwarded-For: 203.0.113.${k}\r\nContent-Length: ${form.length}`;
-    const request = `POST /login HTTP/1.1\r\n${head}\r\n\r\n${form}`;
-    line.open();
-    line.say('client', request.length, request);
-    line.say('server', 300, 'HTTP/1.1 401 Unauthorized');
-    line.close('server');
-  }
-};
+const balancer: Work = (scene, client, server) => refusedLogins(scene, client, 1 / 3, server);
 
 const caching: Work = (scene, client, server) => {
   for (let k = 0; k < 1_000; k += 1) {

@@ -1,5 +1,5 @@
 /** A writer of protobuf bytes that shares nothing with the product: for golden messages. */
-const varint = (value: bigint): number[] => {
+export const varint = (value: bigint): number[] => {
   const bytes: number[] = [];
   let rest = BigInt.asUintN(64, value);
   do {
