@@ -153,8 +153,16 @@ await (await openModel(OWN_MODELS, 'ddos')).close();`;
 
   test('an agent writes its rules with iptables', async () => {
     const node = begin('enforcer', { CYBERMESH_ENFORCER__CONFIG__BACKEND: 'iptables' });
-    await whileRunning(node, 9443, () =>
-      inside('iptables', '-S', 'INPUT').includes('-A INPUT -j CYBERMESH-INPUT'),
+    const metrics = `(await fetch('http://127.0.0.1:9443/api/v1/metrics')).text()`;
+    // The signal also ends the agent's programs, so a stop before it has read its rules back would be logged as a fault.
+    const isUp = (): boolean =>
+      /^cybermesh_enforcer_backend_up\S* 1$/m.test(
+        inside(NODE, '-e', `console.log(await ${metrics})`),
+      );
+    await whileRunning(
+      node,
+      9443,
+      () => inside('iptables', '-S', 'INPUT').includes('-A INPUT -j CYBERMESH-INPUT') && isUp(),
     );
     // It has looked at the host that it protects.
     expect(node.output()).not.toMatch(/cannot be read/);
