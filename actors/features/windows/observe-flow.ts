@@ -210,7 +210,7 @@ export const observeFlow = (
   if (facts.isLogged) watchLoggedBorder(windows.border, p, turn, columns);
   const requests = presumedRequestsOf(windows, turn, facts, vectors, row);
   const verdict = verdictOf(windows, columns, turn, facts, requests);
-  const isCut = (turn.attempt || turn.answered) && isCutOff(windows.uplink, p, turn, columns);
+  const isCut = (turn.attempt || turn.answered) && isCutOff(windows.uplinks, p, turn, columns);
   noteEnds(windows, columns, turn, facts);
   turn.isRoutine = followRoutine(windows, columns, turn);
   const group = isGroup(columns, p.destinationAt);

@@ -1,34 +1,108 @@
 /**
  * Detects an outage of the Internet uplink. Every host then fails to reach dozens of servers and looks like a scanner, but no
- * external host answers anybody.
+ * external host answers anybody. Private addresses share one uplink, and each public network of the site has its own, because IPv6
+ * often fails while IPv4 works.
  */
+import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
+import { isTranslatedAt } from '#proto/nat64.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
+import { countBits } from './answer-sizes.ts';
 import type { Segment } from './segment.ts';
+import { mix, pair } from './sketch.ts';
 import type { Turn } from './turn.ts';
 
-export type Uplink = {
+type Uplink = {
   /** The last second in which an external host answered an internal one. */
   answeredS: number;
   /** Hashes of hosts that have tried since then, up to TRIED_BY_MIN. */
   readonly waiting: Set<number>;
 };
 
-export const newUplink = (): Uplink => ({ answeredS: 0, waiting: new Set() });
+export type Uplinks = {
+  readonly ofPrivate: Uplink;
+  /** By `networkAt`. */
+  readonly ofPublic: Lru<number, Uplink>;
+  /** Public networks that may be the site's own, each in the slot of its hash. A newcomer replaces the one before it. */
+  readonly candidates: Float64Array;
+  /** For each candidate, a bit for the hash of each address range that it has tried to reach. */
+  readonly ranges: Int32Array;
+};
 
 const SILENT_MIN_S = 2;
 /** One host alone may be the scanner. */
 const TRIED_BY_MIN = 3;
+const NETWORKS_MAX = 256;
+const CANDIDATES = 4_096;
+/** About 15 ranges set this many of the 32 bits. The sensor sees an external network try only the few ranges of the site. */
+const RANGE_BITS_MIN = 12;
 
-/** Follows attempts and first responses. Returns true for an outbound attempt while no internal host gets any response. */
+const newUplink = (): Uplink => ({ answeredS: 0, waiting: new Set() });
+
+export const newUplinks = (): Uplinks => ({
+  ofPrivate: newUplink(),
+  ofPublic: newLru(),
+  candidates: new Float64Array(CANDIDATES),
+  ranges: new Int32Array(CANDIDATES),
+});
+
+const endsInV4At = (view: DataView, at: number): boolean =>
+  view.getUint32(at) === 0 || isTranslatedAt(view, at);
+
+/** The IPv4 /16 or IPv6 /48 of an address, as a number. */
+const networkAt = (view: DataView, at: number): number =>
+  endsInV4At(view, at)
+    ? view.getUint16(at + 12)
+    : view.getUint32(at) * 2 ** 16 + view.getUint16(at + 4);
+
+/** The bit for an address's IPv4 /12 or IPv6 /28. These are so wide that a scan of one large site stays within a few of them. */
+const rangeBitAt = (view: DataView, at: number): number =>
+  1 << (mix((endsInV4At(view, at) ? view.getUint16(at + 12) : view.getUint32(at)) >>> 4) & 31);
+
+/** Notes that a public network tries to reach the address at `to`. Returns whether it has now tried enough ranges to be the site's. */
+const reachesFar = (
+  { candidates, ranges }: Uplinks,
+  network: number,
+  view: DataView,
+  to: number,
+): boolean => {
+  const slot = pair(network / 2 ** 16, network) & (CANDIDATES - 1);
+  const before = candidates[slot] === network ? ranges[slot]! : 0;
+  candidates[slot] = network;
+  ranges[slot] = before | rangeBitAt(view, to);
+  return countBits(ranges[slot]) >= RANGE_BITS_MIN;
+};
+
+/** The uplink that a conversation passes on its way out, or undefined if it is not known to leave the site. */
+const uplinkOf = (
+  uplinks: Uplinks,
+  view: DataView,
+  from: number,
+  to: number,
+): Uplink | undefined => {
+  if (isPrivateAt(view, to)) return undefined;
+  if (isPrivateAt(view, from)) return uplinks.ofPrivate;
+  const { ofPublic } = uplinks;
+  // A provider has many ranges, so whoever scans them all reaches far too. But these ranges are known as the site's own.
+  if (holds(ofPublic, networkAt(view, to))) return undefined;
+  const network = networkAt(view, from);
+  const known = peek(ofPublic, network);
+  if (known === undefined && !reachesFar(uplinks, network, view, to)) return undefined;
+  const uplink = known ?? newUplink();
+  touch(ofPublic, network, uplink, NETWORKS_MAX);
+  return uplink;
+};
+
+/** Follows attempts and first responses. Returns true for an outbound attempt while no host behind its uplink gets any response. */
 export const isCutOff = (
-  uplink: Uplink,
+  uplinks: Uplinks,
   { second, sourceHash, sourceAt, destinationAt }: Segment,
   turn: Turn,
   view: DataView,
 ): boolean => {
-  const from = turn.fromInitiator ? sourceAt : destinationAt;
-  const to = turn.fromInitiator ? destinationAt : sourceAt;
-  if (!isPrivateAt(view, from) || isPrivateAt(view, to)) return false;
+  const uplink = turn.fromInitiator
+    ? uplinkOf(uplinks, view, sourceAt, destinationAt)
+    : uplinkOf(uplinks, view, destinationAt, sourceAt);
+  if (uplink === undefined) return false;
   if (turn.answered) {
     uplink.answeredS = second;
     uplink.waiting.clear();

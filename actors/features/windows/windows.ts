@@ -46,7 +46,7 @@ import { newSegment, type Segment } from './segment.ts';
 import type { WindowSettings } from './settings.ts';
 import { signsSince } from './signs.ts';
 import { hashAddress } from './sketch.ts';
-import { newUplink, type Uplink } from './uplink.ts';
+import { newUplinks, type Uplinks } from './uplink.ts';
 
 const BURST_FIRST = 32;
 /** Fewer attempts cannot be a scan, so their outcome is not worth further records. */
@@ -75,7 +75,7 @@ export type Windows = {
   readonly lostNames: Acquaintances;
   readonly routines: Routines;
   readonly fragments: Fragments;
-  readonly uplink: Uplink;
+  readonly uplinks: Uplinks;
   readonly border: Border;
   readonly exposed: Exposed;
   readonly segment: Segment;
@@ -130,7 +130,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     lostNames: newAcquaintances(),
     routines: newRoutines(),
     fragments: newFragments(),
-    uplink: newUplink(),
+    uplinks: newUplinks(),
     border: newBorder(),
     exposed: new Map(),
     segment: newSegment(),
@@ -162,7 +162,7 @@ const forgetTraffic = (windows: Windows): void => {
   clearHostTable(windows.destinations);
   clearConnections(windows.connections);
   forgetFragments(windows.fragments);
-  Object.assign(windows.uplink, { answeredS: 0 }).waiting.clear();
+  Object.assign(windows.uplinks, newUplinks());
   Object.assign(windows.border, newBorder());
   windows.exposed.clear();
   windows.dirty.length = 0;
