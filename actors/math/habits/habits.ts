@@ -17,7 +17,7 @@ import { type Control, grasp, newControl } from './control.ts';
 import { type DeadEnds, heedDeadEnd } from './dead-ends.ts';
 import { type Doubts, doubt, newDoubts } from './doubts.ts';
 import { addGuesses, type Guesses, guessesOf } from './guesses.ts';
-import { acquaint, type Home, isHome, networkOf, newHome } from './home.ts';
+import { acquaint, comesIn, type Home, isHome, networkOf, newHome } from './home.ts';
 import {
   type Host,
   type Hosts,
@@ -293,7 +293,8 @@ const judgeContact = (
     if (logins !== undefined) {
       return [{ subject, threat: 'brute_force', reasons: ofGuesses(logins), about: 'both' }];
     }
-    if (staysIn) return judgeStranger(habits, contact, subject);
+    if (comesIn(home, contact.from, contact.to, nowS))
+      return judgeStranger(habits, contact, subject);
   }
   const host = hostAt(hosts, contact.source, contact.beganS);
   heedReader(habits.readers, hosts.sizeMax, contact, nowS);

@@ -61,6 +61,19 @@ const meet = ({ networks, metS }: Home, network: string, other: string, nowS: nu
 export const isHome = ({ networks }: Home, address: Address): boolean =>
   isPrivate(address) || (peek(networks, networkOf(address))?.length ?? 0) >= OTHERS_MIN;
 
+/** This is less than a day, so that a server is not seen talking to many prefixes of a site that gets a new one each night. */
+const LATELY_S = 6 * 3_600;
+
+const othersLately = ({ metS }: Home, address: Address, nowS: number): number =>
+  peek(metS, networkOf(address))?.filter((atS) => nowS - atS < LATELY_S).length ?? 0;
+
+/**
+ * Whether a contact from an address that is not known to be local goes to the monitored network. A quiet public network takes hours to
+ * count as local, but soon talks to more others than any of its visitors does. Otherwise its own servers could be limited as C2.
+ */
+export const comesIn = (home: Home, from: Address, to: Address, nowS: number): boolean =>
+  isHome(home, to) || othersLately(home, to, nowS) > 2 * othersLately(home, from, nowS);
+
 /** Learns from one conversation. `nowS` is watched time. */
 export const acquaint = (home: Home, a: Address, b: Address, nowS: number): void => {
   if (isPrivate(a) || isPrivate(b)) return;

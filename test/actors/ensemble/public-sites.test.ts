@@ -68,6 +68,30 @@ test.each([
   expect(await answersTo(asking(1_000, 3), client, server)).toEqual(['dos: drop']);
 });
 
+test.each([
+  ['a server of a quiet site is not taken for C2', '93.184.7.7', '130.60.200.9', []],
+  ['a server elsewhere is', '130.60.200.9', '93.184.7.7', ['malware_c2: rate_limit']],
+])('if somebody posts to random paths, %s', async (_, client, server, answers) => {
+  const posting: Work = (scene, client, server) => {
+    for (const k of [1, 2, 3]) {
+      const visit = { client: address('130.60.1.5'), server: address(`${40 + k}.1.1.1`) };
+      const line = talk(scene, { ...visit, port: 443, atUs: scene.beganUs + k * 1e6 });
+      line.open();
+      line.say('client', 500);
+      line.say('server', 4_000);
+      line.close('client');
+    }
+    for (const [k, path] of ['x4tk7t4jo6', 'q9zr2m8kd1', 'b7wq3x5nv2'].entries()) {
+      const line = talk(scene, { client, server, port: 80, atUs: scene.beganUs + (k + 1) * 20e6 });
+      line.open();
+      line.say('client', 600, `POST /${path} HTTP/1.1\r\n`);
+      line.say('server', 300, 'HTTP/1.1 200 OK');
+      line.close('client');
+    }
+  };
+  expect(await answersTo(posting, client, server)).toEqual(answers);
+});
+
 test('the unknown address is at no site', () => {
   const view = recordsOf(Uint8Array.of(...address('::'), ...address('130.60.1.5')));
   expect([haveOnePrefix(view, 0, 16), haveOnePrefix(view, 16, 0)]).toEqual([false, false]);
