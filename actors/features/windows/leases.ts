@@ -2,11 +2,11 @@
  * Counts DHCP requests, and whether the addresses are then used. All requests count towards one target, whichever server they go to,
  * because they drain the same address pool.
  */
-import { isPrivateAt } from '#proto/private-networks.ts';
 import { C, plus } from './counters.ts';
 import type { Host } from './host.ts';
 import { find } from './host-table.ts';
 import { hashAddress } from './sketch.ts';
+import { isOwnAt } from './uplink.ts';
 import { open, type Windows } from './windows.ts';
 
 const UDP = 17;
@@ -26,7 +26,7 @@ export const noteArrival = (windows: Windows, view: DataView): void => {
   const { protocol, sourcePort, destinationPort, sourceAt } = windows.segment;
   const isDhcp =
     protocol === UDP && (destinationPort === DHCP_SERVER || sourcePort === DHCP_CLIENT);
-  if (isDhcp || !isPrivateAt(view, sourceAt)) return;
+  if (isDhcp || !isOwnAt(windows.uplinks, view, sourceAt)) return;
   // Nothing is counted unless there have been DHCP requests.
   if (find(windows.destinations, BROADCAST_HASH, BROADCAST, 0) === undefined) return;
   const pool = openPool(windows);

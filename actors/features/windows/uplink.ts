@@ -72,6 +72,10 @@ const reachesFar = (
   return countBits(ranges[slot]) >= RANGE_BITS_MIN;
 };
 
+/** Whether the address at `at` is known to be one of the site's. */
+export const isOwnAt = ({ ofPublic }: Uplinks, view: DataView, at: number): boolean =>
+  isPrivateAt(view, at) || holds(ofPublic, networkAt(view, at));
+
 /** The uplink that a conversation passes on its way out, or undefined if it is not known to leave the site. */
 const uplinkOf = (
   uplinks: Uplinks,
@@ -79,11 +83,10 @@ const uplinkOf = (
   from: number,
   to: number,
 ): Uplink | undefined => {
-  if (isPrivateAt(view, to)) return undefined;
+  // A provider has many ranges, so whoever scans them all reaches far too. But these ranges are known as the site's own.
+  if (isOwnAt(uplinks, view, to)) return undefined;
   if (isPrivateAt(view, from)) return uplinks.ofPrivate;
   const { ofPublic } = uplinks;
-  // A provider has many ranges, so whoever scans them all reaches far too. But these ranges are known as the site's own.
-  if (holds(ofPublic, networkAt(view, to))) return undefined;
   const network = networkAt(view, from);
   const known = peek(ofPublic, network);
   if (known === undefined && !reachesFar(uplinks, network, view, to)) return undefined;

@@ -83,7 +83,7 @@ test('clients whose server has ended try again, and do not flood it', async () =
 const at = (text: string): Address => parseIp(text) ?? new Uint8Array(16);
 
 /** Two hundred and sixty machines want an address within a minute. */
-const joining = (areReal: boolean) => (scene: Scene) => {
+const joining = (areReal: boolean, network: string) => (scene: Scene) => {
   for (let i = 0; i < 260; i += 1) {
     const timeUs = scene.beganUs + i * 230_000;
     const mac = String.fromCharCode(2, 0, 0, 0, i >> 8, i & 255);
@@ -92,15 +92,16 @@ const joining = (areReal: boolean) => (scene: Scene) => {
     const [nobody, everybody] = [at('0.0.0.0'), at('255.255.255.255')];
     scene.packets.push({ ...wish, timeUs, from: nobody, to: everybody });
     if (!areReal) continue;
-    const from = at(`10.77.${i >> 7}.${(i & 127) + 1}`);
-    const asked = { from, to: scene.inside(20), fromPort: 50_000, toPort: 53, protocol: UDP };
+    const from = at(`${network}.${i >> 7}.${(i & 127) + 1}`);
+    const asked = { from, to: scene.outside(), fromPort: 50_000, toPort: 123, protocol: UDP };
     scene.packets.push({ ...asked, timeUs: timeUs + 400_000, payload: 30 });
   }
 };
 
 test('when a lecture begins, all want an address, and use it; made-up machines never say a word', async () => {
-  expect(await threatsOf(joining(true))).toEqual([]);
-  expect(await threatsOf(joining(false))).toEqual(['ddos']);
+  expect(await threatsOf(joining(true, '10.77'))).toEqual([]);
+  expect(await threatsOf(joining(true, '130.60'))).toEqual([]);
+  expect(await threatsOf(joining(false, '10.77'))).toEqual(['ddos']);
 });
 
 /** A program that wants to work for a queue (AMQP), and comes again whenever it is refused. */
