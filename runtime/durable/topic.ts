@@ -112,6 +112,8 @@ const connect = async (
       deliveryMs: 4000,
       requestMs: 10_000,
       closeMs: CLOSE_MS,
+      // Senders were told that their letters are safe, and another replica may have them intact.
+      waitsAtDamage: true,
     },
     ...{ now: port.now, say: port.log, appended, ends: () => {} },
   });

@@ -1,12 +1,13 @@
 /**
- * Decodes fetch responses in place of kafkajs, which sets no limit on what they decompress to, overflows the stack on a batch of very
- * many records, and fails a whole response for one batch that is too large. Importing this module is enough.
+ * Decodes fetch responses in place of kafkajs, which verifies no checksum, sets no limit on what they decompress to, overflows the stack
+ * on a batch of very many records, and fails a whole response for one batch that is too large. Importing this module is enough.
  */
 import type { FetchedMessage, FetchedPartition } from 'kafkajs/src/broker/index.js';
 import Decoder from 'kafkajs/src/protocol/decoder.js';
 import decodeMessageSet from 'kafkajs/src/protocol/messageSet/decoder.js';
 import decodeRecord from 'kafkajs/src/protocol/recordBatch/record/v0/decoder.js';
 import Fetch from 'kafkajs/src/protocol/requests/fetch/index.js';
+import { checkedBatches, HEADER_BYTES, isOldFormat } from './checksums.ts';
 import { decompressed } from './codecs.ts';
 
 /** A batch with more records is skipped, because each takes hundreds of bytes of the heap however small it is. */
@@ -16,12 +17,6 @@ export const BATCH_RECORDS_MAX = 500_000;
 type Room = { bytes: number; records: number };
 const ROOM: Readonly<Room> = { bytes: 64 << 20, records: 100_000 };
 
-/** A batch begins with its first offset and the length of what follows. */
-const PREFIX_BYTES = 12;
-const MAGIC_AT = 16;
-const HEADER_BYTES = 61;
-/** The message formats before Kafka 0.11 have a lower number. */
-const MAGIC = 2;
 const ATTRIBUTE = { codec: 7, appendTime: 8, transaction: 16, control: 32 } as const;
 
 /** Reads the header of a batch as "Record Batch" in Kafka's documentation describes it. */
@@ -45,25 +40,20 @@ const headerOf = (batch: Buffer) => {
   };
 };
 
-/** Leaves out the last batch if the broker has cut it off at the size limit of the request. */
-function* batchesIn(bytes: Buffer): Generator<Buffer> {
-  for (let at = 0; at + HEADER_BYTES <= bytes.length; ) {
-    const end = at + PREFIX_BYTES + bytes.readUInt32BE(at + 8);
-    if (end > bytes.length || bytes[at + MAGIC_AT] !== MAGIC) return;
-    yield bytes.subarray(at, end);
-    at = end;
-  }
-}
-
 type Contents = Pick<FetchedPartition, 'messages' | 'next' | 'skipped'>;
 
-const contentsOf = async (bytes: Buffer, room: Room): Promise<Contents> => {
-  if ((bytes[MAGIC_AT] ?? MAGIC) < MAGIC) {
+/** A change of the format ends the contents, and the next request begins there. */
+const contentsOf = async (all: readonly Buffer[], room: Room): Promise<Contents> => {
+  const isOld = all[0] !== undefined && isOldFormat(all[0]);
+  const change = all.findIndex((batch) => isOldFormat(batch) !== isOld);
+  const batches = change < 0 ? all : all.slice(0, change);
+  if (isOld) {
+    const bytes = Buffer.concat(batches);
     return { messages: await decodeMessageSet(new Decoder(bytes), bytes.length) };
   }
   const messages: FetchedMessage[] = [];
   let next: number | undefined;
-  for (const batch of batchesIn(bytes)) {
+  for (const batch of batches) {
     if (room.bytes <= 0 || room.records <= 0) break;
     const { offset, end, count, codec, context } = headerOf(batch);
     next = end;
@@ -95,13 +85,15 @@ const partitionOf = async (from: Decoder, version: number, room: Room) => {
   if (version >= SINCE.logStart) from.readInt64();
   const abortedTransactions = from.readArray(() => ({ producerId: long(), firstOffset: long() }));
   if (version >= SINCE.readReplica) from.readInt32();
-  const contents = await contentsOf(from.readBytes() ?? Buffer.alloc(0), room);
+  const { batches, damaged } = checkedBatches(from.readBytes() ?? Buffer.alloc(0));
+  const contents = await contentsOf(batches, room);
   return {
     partition,
     errorCode,
     highWatermark,
     lastStableOffset,
     abortedTransactions,
+    damaged,
     ...contents,
   };
 };

@@ -160,7 +160,7 @@ const OPENERS: { readonly [type: number]: (input: Buffer) => Promise<Buffer> } =
   [Types.ZSTD]: (input) => openZstd(input, optionsFor(input)),
 };
 
-/** Resolves to undefined if the batch is too large. Rejects if it is damaged, because another replica may have it intact. */
+/** Resolves to undefined if the batch is too large. Rejects if it cannot be decompressed. */
 export const decompressed = async (type: number, input: Buffer): Promise<Buffer | undefined> => {
   if (type === Types.None) return input;
   need(type in OPENERS);

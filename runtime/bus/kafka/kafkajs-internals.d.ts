@@ -34,7 +34,12 @@ declare module 'kafkajs/src/broker/index.js' {
     /** Added by batches.ts: the offset after the last batch, which may have no records left. */
     readonly next?: number | undefined;
     /** Added by batches.ts: the last batch, if it is too large to be read. */
-    readonly skipped?: { readonly offset: number; readonly records: number };
+    readonly skipped?: { readonly offset: number; readonly records: number } | undefined;
+    /**
+     * Added by batches.ts: damage before the first message. `end` is the offset after it, if that can be told, and `digest` identifies
+     * the damaged bytes.
+     */
+    readonly damaged?: { readonly end: number | undefined; readonly digest: number } | undefined;
   };
   export type Placed = { readonly partition: number; readonly offset: string };
   export type TopicMetadata = {
@@ -312,6 +317,10 @@ declare module 'kafkajs/src/protocol/recordBatch/record/v0/decoder.js' {
   import type Decoder from 'kafkajs/src/protocol/decoder.js';
 
   export default function decode(from: Decoder, batchContext: object): FetchedMessage;
+}
+
+declare module 'kafkajs/src/protocol/recordBatch/crc32C/crc32C.js' {
+  export default function crc32c(bytes: Uint8Array): number;
 }
 
 declare module 'kafkajs/src/protocol/requests/fetch/index.js' {

@@ -8,13 +8,12 @@ import type { FetchedMessage, FetchedPartition } from 'kafkajs/src/broker/index.
 import { FETCH_BYTES_MAX } from '../driver.ts';
 import { BEGINNING } from '../protocol.ts';
 import type { BusRecord } from '../record.ts';
-import { BATCH_RECORDS_MAX } from './batches.ts';
-import { OPENED_BYTES_MAX } from './codecs.ts';
 import { kafkaTypeOf, LeaderMissing, NO_LEADER } from './faults.ts';
 import type { Health } from './health.ts';
 import type { Link } from './link.ts';
 import { byLeader, EARLIEST, LATEST, READ_COMMITTED, reachableOffsetsOf } from './offsets.ts';
 import type { KafkaSettings } from './settings.ts';
+import { heldAtDamage, type Judged, judged, skipWatch } from './skips.ts';
 import { transactionWatch } from './transactions.ts';
 import { within } from './waiting.ts';
 
@@ -97,8 +96,7 @@ type Asked = {
   readonly positions: readonly number[];
 };
 
-/** Fetches these partitions from one broker, at most `bytesMax` of each. */
-export const fetchFrom = async (
+const fetchOnce = async (
   { link, topic, positions }: Asked,
   nodeId: number,
   partitions: readonly number[],
@@ -125,6 +123,17 @@ export const fetchFrom = async (
   return responses.flatMap((one) => one.partitions);
 };
 
+/** Fetches these partitions from one broker, at most `bytesMax` of each. */
+export const fetchFrom = async (
+  asked: Asked,
+  nodeId: number,
+  partitions: readonly number[],
+  bytesMax: number,
+): Promise<readonly Judged[]> =>
+  judged(await fetchOnce(asked, nodeId, partitions, bytesMax), asked.positions, (damaged) =>
+    fetchOnce(asked, nodeId, damaged, FETCH_BYTES),
+  );
+
 /** True if the partition has unread records but the response has none, because its next batch exceeded the remaining size limit. */
 const isPassedOver = (
   { partition, messages, next, lastStableOffset }: FetchedPartition,
@@ -143,7 +152,7 @@ const fetchAll = async (
   partitions: readonly number[],
   bytesMax: number,
   turns: Turns,
-): Promise<readonly FetchedPartition[]> => {
+): Promise<readonly Judged[]> => {
   const found = await fetchFrom(asked, nodeId, partitions, bytesMax);
   const passedOver = found.filter((one) => isPassedOver(one, asked.positions));
   if (passedOver.length === 0) return found;
@@ -171,7 +180,7 @@ const openTurns = (): Turns => {
 };
 
 type Answers = {
-  readonly found: readonly FetchedPartition[];
+  readonly found: readonly Judged[];
   /** Why some partitions could not be read; undefined when all were. */
   readonly failure: unknown;
 };
@@ -215,30 +224,12 @@ const oldestFirst = (lists: readonly (readonly BusRecord[])[]): readonly BusReco
     .sort((a, b) => a.atMs - b.atMs)
     .map(({ record }) => record);
 
-/** Is called with the partitions of each response. */
-type Watch = (found: readonly FetchedPartition[]) => void;
-
-const TOO_LARGE = `have its producer send batches of at most ${OPENED_BYTES_MAX >> 20} MiB before compression, and ${BATCH_RECORDS_MAX} records`;
-
-/** Reports each skipped batch once for each group, although a consumer may put records back and fetch them again. */
-const skipWatch = (settings: KafkaSettings) => {
-  const last = new Map<string, number>();
-  return (topic: string, group: string, found: readonly FetchedPartition[]): void => {
-    for (const { partition, skipped } of found) {
-      const name = `${topic} ${group} ${partition}`;
-      if (skipped === undefined || last.get(name) === skipped.offset) continue;
-      last.set(name, skipped.offset);
-      const fields = { partition, ...skipped, remedy: TOO_LARGE };
-      settings.say('error', `${group} skips a batch of ${topic} that is too large`, fields);
-      settings.skipped?.(skipped.records);
-    }
-  };
-};
+/** Is called with the answers to each request, and returns what is read of them. */
+type Watch = (answers: Answers) => Answers;
 
 const read = async (asked: Asked, turns: Turns, watch: Watch): Promise<Page> => {
   const { positions } = asked;
-  const { found, failure } = await request(asked, turns);
-  watch(found);
+  const { found, failure } = watch(await request(asked, turns));
   const after = [...positions];
   const ends = [...positions];
   const lists: (readonly BusRecord[])[] = [];
@@ -329,9 +320,11 @@ export const openReader = (link: Link, settings: KafkaSettings, health: Health):
 
   const turn = async (topic: string, group: string, from: readonly number[]): Promise<Page> => {
     const asked = { link, topic, positions: from };
-    const watch: Watch = (found) => {
+    const watch: Watch = (answers) => {
+      const { found, failure } = settings.waitsAtDamage ? heldAtDamage(answers.found) : answers;
       transactions(topic, found);
       skips(topic, group, found);
+      return { found, failure: answers.failure ?? failure };
     };
     try {
       return await read(asked, turns, watch);

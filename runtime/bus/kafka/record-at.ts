@@ -24,6 +24,7 @@ export const recordAt = async (
     const message = messages.find((one) => Number(one.offset) === offset);
     if (message !== undefined) return { outcome: 'ok', record: recordOf(partition, message) };
     // Compaction keeps each producer's last batch even when it is empty, so the response may contain only that empty batch.
+    // A record in a damaged batch is gone as well.
     const isInside = found !== undefined && Number(found.lastStableOffset) > offset;
     if (messages.length > 0 || isInside) return { outcome: 'dropped' };
   } catch (error) {

@@ -50,8 +50,10 @@ export type KafkaSettings = {
   readonly appended: (topic: string) => void;
   /** Called with the end of each partition whenever brokers have reported it. */
   readonly ends: (topic: string, ends: readonly number[]) => void;
-  /** Called with the number of records in each batch that is skipped because it is too large. */
+  /** Called with the number of records in each batch that is skipped because it is too large or damaged. */
   readonly skipped?: (records: number) => void;
+  /** Whether a partition waits at a batch that is damaged on its broker's disk. By default the batch is skipped. */
+  readonly waitsAtDamage?: boolean;
 };
 
 export type Say = (

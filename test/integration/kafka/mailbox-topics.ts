@@ -1,4 +1,5 @@
 /** What a durable mailbox makes of a topic that has changed while its node was away. */
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { type Admin, Kafka as Client } from 'kafkajs';
@@ -45,8 +46,8 @@ onBroker('the topic of a mailbox', () => {
     made.remove();
   });
 
-  /** The mailbox runs until it has the order `last`. Returns all orders that it has ever read, and the errors of this run. */
-  const readUpTo = async (topic: string, last: number) => {
+  /** The mailbox runs until it has the order `last`, or has logged an error that matches it. Returns all orders that it has ever read, and the errors of this run. */
+  const readUpTo = async (topic: string, last: number | RegExp) => {
     const errors: string[] = [];
     const port = {
       ...{ dataDir: path.join(made.path, topic), path: 'shop', now: Date.now },
@@ -57,8 +58,10 @@ onBroker('the topic of a mailbox', () => {
     const desk = openDesk(declaration, keeping, port);
     const post = await openTopic(topic, { brokers: [plainAddress()] }, port, desk);
     const ids = (): number[] => desk.letters.after(0, 100).map(({ n }) => n);
+    const isThere = (): boolean =>
+      typeof last === 'number' ? ids().includes(last) : errors.some((one) => last.test(one));
     try {
-      await Promise.race([post.read(), until(() => ids().includes(last))]);
+      await Promise.race([post.read(), until(isThere)]);
       return { ids: ids(), errors };
     } finally {
       await post.close();
@@ -102,6 +105,21 @@ onBroker('the topic of a mailbox', () => {
     const later = Array.from({ length: 70 }, (_, k) => k + 2); // more than one fetch brings
     await write('fewer', later);
     expect(await readUpTo('fewer', 71)).toEqual({ ids: [1, ...later], errors: anew });
+  });
+
+  test("is not read beyond damage on the broker's disk until that batch is given up", async () => {
+    const topic = 'damaged';
+    await write(topic, [1, 2, 3]);
+    const file = path.join(broker.folder, 'data', `${topic}-0`, `${'0'.repeat(20)}.log`);
+    const log = readFileSync(file);
+    // The three batches have the same size, so this is the end of the second one's letter.
+    log[(2 * log.length) / 3 - 2]! ^= 1;
+    writeFileSync(file, log, { flag: 'r+' });
+    const errors = [expect.stringContaining('the batch at offset 1 of partition 0 is damaged')];
+    expect(await readUpTo(topic, /damaged/)).toEqual({ ids: [1], errors });
+    await admin.fetchTopicOffsets(topic); // The client learns who leads the partition.
+    await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '2' }] });
+    expect((await readUpTo(topic, 3)).ids).toEqual([1, 3]);
   });
 
   test('is said once to have dropped unread letters, although their partition stays empty', async () => {

@@ -1,4 +1,6 @@
 /** The numbers, lengths and records that Kafka's batches are made of. */
+import { crc32 } from 'node:zlib';
+import crc32c from 'kafkajs/src/protocol/recordBatch/crc32C/crc32C.js';
 import { varint } from '../chain/protobuf-writer.ts';
 
 export const int = (bytes: number, value: number): Buffer =>
@@ -7,6 +9,13 @@ export const int = (bytes: number, value: number): Buffer =>
 export const sized = (...parts: Buffer[]): Buffer => {
   const bytes = Buffer.concat(parts);
   return Buffer.concat([int(4, bytes.length), bytes]);
+};
+
+/** Writes the checksum into a batch, or into a message of the formats before Kafka 0.11. */
+export const sealed = (bytes: Buffer): Buffer => {
+  if (bytes[16] === 2) bytes.writeUInt32BE(crc32c(bytes.subarray(21)), 17);
+  else bytes.writeUInt32BE(crc32(bytes.subarray(16)), 12);
+  return bytes;
 };
 
 /** Kafka's signed numbers are protobuf's, of which the even ones are not negative. */

@@ -4,9 +4,11 @@ import type { Broker } from 'kafkajs/src/broker/index.js';
 import Fetch from 'kafkajs/src/protocol/requests/fetch/index.js';
 import { expect, test } from 'vitest';
 import '#runtime/bus/kafka/link.ts';
+import { openHealth } from '#runtime/bus/kafka/health.ts';
 import { openReader } from '#runtime/bus/kafka/reader.ts';
+import { recordAt } from '#runtime/bus/kafka/record-at.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
-import { int, record, sized } from '#test/kit/kafka/batch-bytes.ts';
+import { int, record, sealed, sized } from '#test/kit/kafka/batch-bytes.ts';
 import { openPartitions } from '#test/kit/kafka/partitions.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
@@ -19,7 +21,7 @@ const batch = (offset: number, count: number, codec: number, body: Buffer): Batc
   const span = Math.max(1, count);
   const front = [int(4, 0), int(1, 2), int(4, 0), int(2, codec), int(4, span - 1)];
   const rest = sized(...front, Buffer.alloc(30), int(4, count), body);
-  return { end: offset + span, bytes: Buffer.concat([int(8, offset), rest]) };
+  return { end: offset + span, bytes: sealed(Buffer.concat([int(8, offset), rest])) };
 };
 const plain = (offset: number, text: string): Batch => batch(offset, 1, NONE, record(text));
 
@@ -49,15 +51,13 @@ const open = (partitions: readonly (readonly Batch[])[], version = 11, aborted =
     say: (_level, text, fields) => void said.push({ text, ...fields }),
     skipped: (records) => void skipped.push(records),
   };
-  const reader = openReader(link, settings as KafkaSettings, {
-    failed: () => {},
-    worked: () => {},
-  });
+  const health = openHealth(settings.say!, () => 0);
+  const reader = openReader(link, settings as KafkaSettings, health);
   const from = async (...at: readonly number[]) => {
     const { records, positions } = await reader.fetch('t', 'g', at, 1e6, PATIENCE_MS);
     return { texts: records.map(({ value }) => String(value.subarray(0, 9))), positions };
   };
-  return { from, said, skipped, fetch };
+  return { from, said, skipped, fetch, link, settings };
 };
 
 const FIRST = { partition: 0, fetchOffset: '0', maxBytes: MIB, isOurs: true } as const;
@@ -87,6 +87,7 @@ test('the flags, the producer and the times in the header of a batch are underst
   const of = (offset: number, flags: number, producer: number): Batch => {
     const made = batch(offset, 1, flags, record(String(offset)));
     Buffer.concat([int(8, 100), int(8, 200), int(8, producer)]).copy(made.bytes, 27);
+    sealed(made.bytes);
     return made;
   };
   const log = [
@@ -137,7 +138,86 @@ test('the records beside a skipped batch are read, and it counts once if they ar
   expect([await from(0, 0), await from(0, 0), skipped]).toEqual([page, page, [600_000]]);
 });
 
-test('a damaged batch is not skipped, because another replica may have it intact', async () => {
+/** Three batches of two records. One byte of the second is changed. */
+const damagedAt = (at: number, value: number): Batch[] => {
+  const log = ['ab', 'cd', 'ef'].map(([one, other], k) =>
+    batch(2 * k, 2, NONE, Buffer.concat([record(one!), record(other!, 1)])),
+  );
+  log[1]!.bytes[at] = value;
+  return log;
+};
+const VALUE_AT = 67;
+
+test.for([
+  ['a value', VALUE_AT, 0x58],
+  ['the length of a record', 61, 1],
+  ['the codec', 22, GZIP],
+  ['the number of records', 60, 1],
+  ['the last offset', 24, 1],
+  ['the format, to an old one', 16, 0],
+  ['the format, to an unknown one', 16, 3],
+] as const)(
+  "a batch that is damaged on the broker's disk is skipped, counted and logged: %s",
+  async ([, at, value]) => {
+    const { from, said, skipped } = open([damagedAt(at, value)]);
+    expect(await from(0)).toEqual({ texts: ['a', 'b'], positions: [2] });
+    const page = { texts: ['e', 'f'], positions: [6] };
+    expect([await from(2), await from(2), skipped]).toEqual([page, page, [2]]);
+    expect(said).toMatchObject([
+      { text: expect.stringContaining('damaged'), partition: 0, offset: 2, records: 2 },
+    ]);
+  },
+);
+
+test('a damaged last batch is skipped as far as its header is credible, and else by one offset', async () => {
+  const after = async (at: number) =>
+    (await open([damagedAt(at, 1).slice(0, 2)]).from(2)).positions;
+  expect([await after(VALUE_AT), await after(24)]).toEqual([[4], [3]]);
+});
+
+test('a damaged batch that the broker sends again from before the position costs no more records', async () => {
+  const [, broken, last] = damagedAt(24, 1);
+  const { from, said } = open([[{ ...broken!, end: 6 }, last!]]);
+  expect([await from(4), said]).toEqual([{ texts: ['e', 'f'], positions: [6] }, []]);
+});
+
+test.for([1, 2, 3])('a batch that is damaged in transit %i times loses nothing', async (times) => {
+  const [log, sent] = [damagedAt(0, 0), { count: 0 }];
+  const flaky = {
+    end: 4,
+    get bytes() {
+      return (sent.count++ < times ? damagedAt(VALUE_AT, sent.count) : log)[1]!.bytes;
+    },
+  };
+  const { from, said } = open([[flaky, log[2]!]]);
+  let page = await from(2);
+  if (page.texts.length === 0) page = await from(...page.positions);
+  expect([page.texts, said]).toEqual([['c', 'd', 'e', 'f'], []]);
+});
+
+test('a consumer that must lose nothing waits at the damage and says so, while other partitions are read', async () => {
+  const log = damagedAt(VALUE_AT, 0x58);
+  const { from, said, skipped, settings } = open([log, [plain(0, 'z')]]);
+  Object.assign(settings, { waitsAtDamage: true });
+  expect(await from(2, 0)).toEqual({ texts: ['z'], positions: [2, 1] });
+  expect(await from(2, 1)).toEqual({ texts: [], positions: [2, 1] });
+  log[1] = damagedAt(0, 0)[1]!;
+  expect([(await from(2, 1)).texts, skipped]).toEqual([['c', 'd', 'e', 'f'], []]);
+  expect(said).toMatchObject([
+    {
+      text: expect.stringContaining('offset 2 of partition 0 is damaged'),
+      remedy: expect.stringContaining('before offset 4'),
+    },
+    { text: expect.stringContaining('works again') },
+  ]);
+});
+
+test('a damaged record counts as gone, so that its topic is not taken for a recreated one', async () => {
+  const { link } = open([damagedAt(VALUE_AT, 0x58)]);
+  expect(await recordAt(link, 't', { partition: 0, offset: 2 })).toEqual({ outcome: 'dropped' });
+});
+
+test('an intact batch that cannot be decompressed is not skipped', async () => {
   const { from } = open([[batch(0, 1, GZIP, Buffer.from('no gzip'))]]);
   await expect(from(0)).rejects.toThrow('header');
 });
@@ -170,6 +250,8 @@ test('the message format before Kafka 0.11 is read', async () => {
     sized(),
     sized(Buffer.from('a')),
   );
-  const { from } = open([[{ end: 1, bytes: Buffer.concat([int(8, 0), message]) }, plain(1, 'b')]]);
+  const { from } = open([
+    [{ end: 1, bytes: sealed(Buffer.concat([int(8, 0), message])) }, plain(1, 'b')],
+  ]);
   expect(await from(0)).toEqual({ texts: ['a'], positions: [1] });
 });

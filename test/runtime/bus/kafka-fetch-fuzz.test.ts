@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { openLz4, openSnappy } from '#runtime/bus/kafka/codecs.ts';
 import { openReader, recordOf } from '#runtime/bus/kafka/reader.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
-import { int, record, sized } from '#test/kit/kafka/batch-bytes.ts';
+import { int, record, sealed, sized } from '#test/kit/kafka/batch-bytes.ts';
 import { openPartitions } from '#test/kit/kafka/partitions.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
@@ -67,7 +67,7 @@ const logOf = (given: readonly Step[]) => {
       open.set(producer, { first, offsets: [...earlier, ...offsets] });
     else if (open.delete(producer) && kind === 'abort') aborted.push({ producer, first, last: at });
     else visible.push(...earlier);
-    batches.push({ end: at + kept.length, bytes: bytesOf(one, at, kept) });
+    batches.push({ end: at + kept.length, bytes: sealed(bytesOf(one, at, kept)) });
     at += kept.length;
   }
   return { batches, aborted, end: at, visible: visible.sort((a, b) => a - b) };
