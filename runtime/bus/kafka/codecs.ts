@@ -1,6 +1,6 @@
 /**
  * Decompresses batches that other producers have compressed with gzip, zstd, snappy or lz4. kafkajs knows only gzip, and a batch
- * that cannot be read would stop every consumer of its topic. Importing this module adds the others to kafkajs. They only
+ * that cannot be read would stop every consumer of its topic. Importing this module adds those that kafkajs lacks. They only
  * decompress, because the driver publishes uncompressed batches.
  */
 import { promisify } from 'node:util';
@@ -172,8 +172,18 @@ export const decompressed = async (type: number, input: Buffer): Promise<Buffer 
   }
 };
 
+/** The entry of kafkajs for a codec that it lacks throws this error. Any other entry is that of a user's actor on this thread. */
+const isMissing = (type: number): boolean => {
+  try {
+    Codecs[type]?.();
+    return false;
+  } catch (error) {
+    return error instanceof Error && error.name === 'KafkaJSNotImplemented';
+  }
+};
+
 // kafkajs still decodes the message formats before Kafka 0.11. Its own gzip codec stays, because that can also compress.
-for (const type of [Types.Snappy, Types.LZ4, Types.ZSTD]) {
+for (const type of [Types.Snappy, Types.LZ4, Types.ZSTD].filter(isMissing)) {
   Codecs[type] = () => ({
     decompress: OPENERS[type]!,
     compress: (): never => {
