@@ -171,7 +171,7 @@ const openMl = async (
   }
   const settings = mlConfig.parse(model === undefined ? {} : { model, evaluation: true });
   const adapter = await mlIo(settings, portOf(belt, 'ml'));
-  put(belt, 'ml', ml, settings, adapter.commands as unknown as IoFunctions);
+  put(belt, 'ml', ml, settings, adapter.commands);
   return async () => adapter.close?.();
 };
 

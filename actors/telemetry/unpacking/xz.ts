@@ -15,7 +15,7 @@ type Decoder = {
 };
 
 /** The members of the library's class that its types leave out. */
-const statics = xz.XzReadableStream as unknown as {
+const statics = xz.XzReadableStream as typeof xz.XzReadableStream & {
   _getModuleInstance(): Promise<void>;
   readonly _moduleInstance: { readonly exports: Decoder };
 };

@@ -74,12 +74,12 @@ export const flowVotes = (): FlowVotes => {
   const votes: FlowVote[] = [];
   const watch = (message: Tell): void => {
     if (message.kind === 'batch') {
-      const batch = message as unknown as Batch;
+      const batch = message as Tell & Batch;
       batches.set(batch.seq, batch);
       return;
     }
     if (message.kind !== 'verdict') return;
-    const verdict = message as unknown as Verdict;
+    const verdict = message as Tell & Verdict;
     const all = [...(heard.get(verdict.seq) ?? []), verdict];
     heard.set(verdict.seq, all);
     const batch = batches.get(verdict.seq);
