@@ -18,16 +18,22 @@ export type ServerPlace = {
 /** Returns the first line of the file. Throws the errors of readFileSync. */
 export const passwordIn = (file: string): string => textOf(readFileSync(file)).split('\n', 1)[0]!;
 
+const STAND_IN = 'no-host.invalid/';
+
+/** `pg` accepts a user without a host, as in postgres://user@/database?host=/socket. `URL` needs a stand-in for the host there. */
+export const withHost = (url: string): string =>
+  url.replace(/^(\w+:\/\/[^/?#]*@)\//, `$1${STAND_IN}`);
+
 /**
  * Returns the settings for one connection. The password file is read now, and the certificates named in the URL are read when
  * connecting, so changing these files needs no restart. Throws the errors of readFileSync.
  */
 export const connectionTo = ({ url, passwordFile }: ServerPlace): pg.ClientConfig => {
   if (passwordFile === undefined) return { connectionString: url };
-  const full = new URL(url);
+  const full = new URL(withHost(url));
   full.password = '';
   full.searchParams.set('password', passwordIn(passwordFile));
-  return { connectionString: full.href };
+  return { connectionString: full.href.replace(STAND_IN, '/') };
 };
 
 const HOSTS = /^(\w+:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/;

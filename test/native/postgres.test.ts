@@ -1,6 +1,10 @@
-/** What is said of a database that cannot be used. */
-import { expect, test } from 'vitest';
-import { explainFault } from '#native/postgres.ts';
+/** The settings of a connection, and what is said of a database that cannot be used. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import pg from 'pg';
+import { expect, onTestFinished, test } from 'vitest';
+import { connectionTo, explainFault } from '#native/postgres.ts';
 
 const error = (code: string, message: string): Error => Object.assign(new Error(message), { code });
 
@@ -24,4 +28,21 @@ test('an @ in the value of a parameter is no mistake', () => {
 test('the remedy for an invalid URL also points to its port', () => {
   const invalid = Object.assign(new TypeError('Invalid URL'), { code: 'ERR_INVALID_URL' });
   expect(explainFault(invalid, 'postgres://u@db:54320000/d')).toContain('check host and port');
+});
+
+test.each([
+  'postgres://u@/db?host=/socket',
+  'postgres://u%40x:old@/db?host=/socket&port=5433',
+  'postgres://u@/db',
+  'postgres:///db?host=/socket&user=u',
+  'postgres://u:old@%2Fsocket/db',
+  'postgres://u:old@server:5433/db?application_name=a@/b',
+])('a password file changes nothing but the password of %s', (url) => {
+  const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-password-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const [passwordFile, password] = [path.join(folder, 'password'), 'a b@/%&+'];
+  writeFileSync(passwordFile, `${password}\n`);
+  const { user, host, port, database } = new pg.Client({ connectionString: url });
+  const client = new pg.Client(connectionTo({ url, passwordFile }));
+  expect(client).toMatchObject({ user, host, port, database, password });
 });
