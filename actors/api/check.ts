@@ -1,4 +1,5 @@
 /** Validates the API's settings before the node starts. */
+import { urlFault, urlWarnings } from '#runtime/topology/urls.ts';
 import {
   actorsOf,
   type TopologyCheck,
@@ -58,7 +59,7 @@ export const check: TopologyCheck = (topology) =>
   );
 
 /** These are no errors, because commands such as `panic` and `users` read the topology too, and need no certificate. */
-export const warn: TopologyWarn = (topology) =>
+const certificateWarnings = (topology: TopologyView) =>
   actorsOf(topology, 'api').flatMap((actor) => {
     // The files of another node are on another machine.
     if (actor.at !== undefined && actor.at !== topology.node.name) return [];
@@ -66,3 +67,12 @@ export const warn: TopologyWarn = (topology) =>
     const message = tls && certificateFault(tls);
     return message === undefined ? [] : [{ path: `${actor.path}.config.tls`, message }];
   });
+
+/** `fetch` refuses a URL with a login. */
+const issuerFault = (url: string): string | undefined =>
+  /^[^/]*\/\/[^/?#]*@/.test(url) ? 'expected a URL without a user and a password' : urlFault(url);
+
+export const warn: TopologyWarn = (topology) => [
+  ...certificateWarnings(topology),
+  ...urlWarnings(topology, 'api', { 'accounts.oidc.issuer': issuerFault }),
+];

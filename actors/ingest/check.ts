@@ -1,7 +1,13 @@
 /** Checks that a whole block fits into the mempool that it is built from, which depends on both the settings and the genesis. */
 import { readFileSync } from 'node:fs';
 import { defaultParameters, parseGenesis } from '#proto/genesis.ts';
-import { actorsOf, type CheckMessage, type TopologyCheck } from '#runtime/topology/view.ts';
+import { redisFault, urlWarnings } from '#runtime/topology/urls.ts';
+import {
+  actorsOf,
+  type CheckMessage,
+  type TopologyCheck,
+  type TopologyWarn,
+} from '#runtime/topology/view.ts';
 import { config } from './config.ts';
 
 /** The limits in the genesis file, or those of the genesis that the first start will make. */
@@ -36,3 +42,6 @@ export const check: TopologyCheck = (topology) => {
     return problems;
   });
 };
+
+export const warn: TopologyWarn = (topology) =>
+  urlWarnings(topology, 'ingest', { 'redis.url': redisFault });

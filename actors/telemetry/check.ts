@@ -1,5 +1,6 @@
 /** Checks a source before the start: its files exist, and are of the configured kind. */
-import { actorsOf, type TopologyCheck } from '#runtime/topology/view.ts';
+import { tableFault, urlWarnings } from '#runtime/topology/urls.ts';
+import { actorsOf, type TopologyCheck, type TopologyWarn } from '#runtime/topology/view.ts';
 import { config, type SourceConfig } from './config.ts';
 import { usableFiles } from './inspect.ts';
 import { logFault } from './logs/rotation.ts';
@@ -17,3 +18,6 @@ export const check: TopologyCheck = (topology) =>
     const message = faultOf(source);
     return message === undefined ? [] : [{ path: `${actor.path}.config.source.path`, message }];
   });
+
+export const warn: TopologyWarn = (topology) =>
+  urlWarnings(topology, 'telemetry', { 'source.url': tableFault });

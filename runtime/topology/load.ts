@@ -12,7 +12,7 @@ import { membersOf } from '#runtime/pool-spec.ts';
 import { hostOf } from '#runtime/system/directory.ts';
 import { type ActorOption, settingOfOption } from './actor-option.ts';
 import { ACTORS_ROOT, type KnownActor, loadActor } from './actors.ts';
-import { checkActors, checkLines, checkPhases } from './checks.ts';
+import { checkActors, checkLines, checkPhases, nodeAt } from './checks.ts';
 import { checkDeciders } from './deciders.ts';
 import { get, type Located, locate, parseYaml, plain } from './document.ts';
 import { unknownKey, validate } from './issues.ts';
@@ -26,6 +26,7 @@ import { environmentSettings, flagSettings } from './settings.ts';
 import { type Shape, shapeOf } from './shape.ts';
 import type { CheckedLine, GroupSettings, Sections, Topology } from './topology.ts';
 import { expandTree, type Line } from './tree.ts';
+import { sectionUrlWarnings } from './urls.ts';
 import type { ActorView, TopologyView } from './view.ts';
 
 export type LoadOptions = {
@@ -221,8 +222,13 @@ export const loadText = async (
   if (late.length > 0) return err(sortProblems(late));
   const view = views.length === 1 ? views[0]! : whole;
   const { logLevel, threads } = sections.node;
-  const warnings = (): readonly Problem[] =>
-    checkActors(({ warn }) => warn?.(view, threads), tree, document, actors);
+  const warnings = (): readonly Problem[] => [
+    ...sectionUrlWarnings(sections).map((one) => ({
+      ...one,
+      at: nodeAt(tree, document, one.path).at,
+    })),
+    ...checkActors(({ warn }) => warn?.(view, threads), tree, document, actors),
+  ];
   const notes = [...actors.values()].flatMap((one) => (one.ok && one.value.note?.(view)) || []);
   return ok({ view, logLevel, root: checked, warnings, notes, sections, document });
 };

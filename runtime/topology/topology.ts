@@ -40,7 +40,7 @@ export type Topology = {
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
   readonly root: CheckedLine & { readonly kind: 'group' };
   readonly sections: Sections;
-  /** Asks its actors for settings that are allowed but probably unintended. They may read files for that. */
+  /** Finds settings that are allowed but probably unintended. Its actors may read files for that. */
   readonly warnings: () => readonly Problem[];
   /** Remarks of its actors, such as how many votes decide. */
   readonly notes: readonly string[];
