@@ -6,7 +6,7 @@ import type { z } from 'zod';
 import { type Located, nearest, plain } from './document.ts';
 import { bareNumber, didYouMean, formerName } from './nearest.ts';
 import type { Problem, SourceLocation } from './problem.ts';
-import { redact } from './secrets.ts';
+import { redactRefused } from './secrets.ts';
 import { constantsAt, descriptionAt, keysAt, type Shape, shapeOf } from './shape.ts';
 
 type Issue = z.core.$ZodIssue;
@@ -28,7 +28,7 @@ const valueAt = (input: unknown, steps: readonly PropertyKey[]): unknown => {
     if (here === null || typeof here !== 'object') return undefined;
     here = (here as { readonly [key: PropertyKey]: unknown })[step];
   }
-  return redact(here, String(steps.at(-1) ?? ''));
+  return redactRefused(here, String(steps.at(-1) ?? ''));
 };
 
 /** A value as a user wrote it, short enough for one line. */

@@ -45,7 +45,7 @@ export const sortProblems = (problems: readonly Problem[]): Problem[] => {
     })
     .sort((a, b) => weight(a) - weight(b))
     .map(({ at, path, message }) => ({
-      at,
+      at: at.origin === 'option' ? { ...at, source: String(redact(at.source)) } : at,
       path: String(redact(path)),
       message: String(redact(message)),
     }));

@@ -103,6 +103,19 @@ const inside = (value: object, name: string, walk: Walk): unknown => {
 export const redact = (value: unknown, name = ''): unknown =>
   shown(value, name, { above: [], left: VALUES_MAX });
 
+/** A scheme, or `user:password@host` without one. */
+const LIKE_URL = /^[^:]*:(?:\/\/|.*@)/s;
+/** The scheme, and the server too unless an @ shows that it may be a login. */
+const HARMLESS = /^\s*(?:\w+:\/+)?(?:(?!.*@)(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?(?:\/|$))?/is;
+
+/** As `redact`, for a setting that was refused. In a malformed URL the password cannot be found, and a path may hold a token. */
+export const redactRefused = (value: unknown, name: string): unknown => {
+  const isUrl = typeof value === 'string' && (name === 'url' || LIKE_URL.test(value));
+  if (!isUrl || isSecret(name)) return redact(value, name);
+  const [start] = HARMLESS.exec(value)!;
+  return start === value ? value : `${start}${MASK}`;
+};
+
 const BEARER = /\b(bearer|basic)\s+[\w+/=.~-]{8,}/gi;
 const NAMED =
   /((?:password|passphrase|secret|token|api[-_]?key|credential)["']?\s*[:=]\s*)(?:"[^"]*"?|'[^']*'?|[^\s,;&]+)/gi;

@@ -96,7 +96,7 @@ test('a URL that is refused is shown without its password', async () => {
   const options = { actorsRoot, env: {}, set: ['database.url=mysql://me:hunter2@db/x'] };
   const result = await loadTopology(good, options);
   const all = result.ok ? [] : result.error.map(formatProblem);
-  expect(all.join()).toContain('mysql://me:***@db/x');
+  expect(all.join()).toContain('got "mysql://***"');
 });
 
 test('whatever an actor logs can be shown: errors, bytes, circles', () => {

@@ -1,7 +1,7 @@
 /** URLs and hosts in settings: malformed ones give a warning and no error, and no message shows a secret in them. */
 import { expect, test } from 'vitest';
 import { loadText } from '#runtime/topology/load.ts';
-import { formatProblem } from '#runtime/topology/problem.ts';
+import { formatProblem, sortProblems } from '#runtime/topology/problem.ts';
 
 const line = (actor: string, config: object = {}) => ({
   supervise: { children: [{ name: 'a', actor, config }] },
@@ -65,4 +65,33 @@ test.for([
   ['issuer', 'http://127.0.0.1:8080/realms/x'],
 ] as const)('%s with %s gives no warning', async ([setting, text]) => {
   expect(await said(SETTINGS[setting](text))).toEqual({ warnings: [] });
+});
+
+test.for([
+  ['feedback', 'localhost:6379', 'localhost:6379'],
+  ['feedback', '[::1]:6379', '[::1]:6379'],
+  ['feedback', '', ''],
+  ['feedback', 'u:hunter2@r', '***'],
+  ['otlp', 'grpc://collector:4317/', 'grpc://collector:4317/'],
+  ['database', 'postgres:/u:hunter2@db/x', 'postgres:/***'],
+  ['database', 'mysql://u:12/hunter2 @db/x', 'mysql://***'],
+  ['database', 'host=db password=hunter2', '***'],
+  ['webhook', 'https://hooks:99999/hunter2', 'https://hooks:99999/***'],
+  ['webhook', 'hooks.example/hunter2', 'hooks.example/***'],
+] as const)('%s refuses "%s" and quotes it as "%s"', async ([setting, text, quoted]) => {
+  const { errors } = await said(SETTINGS[setting](text));
+  expect(errors).toEqual([expect.stringContaining(`, got "${quoted}"`)]);
+});
+
+test('the token in a URL that stands in the place of a map is not quoted', async () => {
+  const { errors } = await said(line('notify', { slack: 'https://hooks/hunter2' }));
+  expect(errors).toEqual([expect.stringContaining('got "https://hooks/***"')]);
+});
+
+test('the password in an option that an error quotes is masked', () => {
+  const source = '--source postgres://u:hunter2@db/x';
+  const at = { origin: 'option', source, line: 0, column: 0 } as const;
+  expect(sortProblems([{ at, path: '', message: 'wrong' }]).map(formatProblem)).toEqual([
+    '--source postgres://u:***@db/x: wrong',
+  ]);
 });
