@@ -37,6 +37,12 @@ const claimedEndOf = (batch: Buffer): number | undefined => {
   return count > 0 && count === batch.readInt32BE(23) + 1 ? offsetOf(batch) + count : undefined;
 };
 
+/** In the old formats a compressed message has the offset of its last record, so `next` does not tell where it begins. */
+const endOf = (broken: Buffer, next: Buffer | undefined): number | undefined => {
+  if (next === undefined) return claimedEndOf(broken);
+  return isOldFormat(next) ? offsetOf(broken) + 1 : offsetOf(next);
+};
+
 type Checked = Pick<FetchedPartition, 'damaged'> & { readonly batches: readonly Buffer[] };
 
 /** Returns the first run of intact batches, and the damage before it. Later damage is left for the request that begins there. */
@@ -49,6 +55,5 @@ export const checkedBatches = (bytes: Buffer): Checked => {
     else broken ??= batch;
   }
   if (broken === undefined) return { batches };
-  const end = batches[0] === undefined ? claimedEndOf(broken) : offsetOf(batches[0]);
-  return { batches, damaged: { end, digest: crc32(broken) } };
+  return { batches, damaged: { end: endOf(broken, batches[0]), digest: crc32(broken) } };
 };

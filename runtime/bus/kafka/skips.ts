@@ -37,7 +37,8 @@ export const judged = async (
     if (one.damaged?.digest !== digests.get(one.partition)) return unread(one);
     const offset = positions[one.partition]!;
     const end = Math.max(offset + 1, Math.min(one.damaged?.end ?? 0, Number(one.highWatermark)));
-    return { ...one, next: one.next ?? end, lost: { offset, records: end - offset } };
+    // What follows is left for the next request: if the damage hides the end of an aborted transaction, later ones would seem aborted.
+    return { ...unread(one), next: end, lost: { offset, records: end - offset } };
   });
   return [...found.filter((one) => !digests.has(one.partition)), ...second];
 };

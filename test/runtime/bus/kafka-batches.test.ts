@@ -161,8 +161,9 @@ test.for([
   async ([, at, value]) => {
     const { from, said, skipped } = open([damagedAt(at, value)]);
     expect(await from(0)).toEqual({ texts: ['a', 'b'], positions: [2] });
-    const page = { texts: ['e', 'f'], positions: [6] };
+    const page = { texts: [], positions: [4] };
     expect([await from(2), await from(2), skipped]).toEqual([page, page, [2]]);
+    expect(await from(4)).toEqual({ texts: ['e', 'f'], positions: [6] });
     expect(said).toMatchObject([
       { text: expect.stringContaining('damaged'), partition: 0, offset: 2, records: 2 },
     ]);
@@ -254,4 +255,17 @@ test('the message format before Kafka 0.11 is read', async () => {
     [{ end: 1, bytes: sealed(Buffer.concat([int(8, 0), message])) }, plain(1, 'b')],
   ]);
   expect(await from(0)).toEqual({ texts: ['a'], positions: [1] });
+});
+
+test('a compressed message of an old format is read whole after a damaged one', async () => {
+  const old = (offset: number, codec: number, value: Buffer): Batch => {
+    const message = sized(int(4, 0), int(1, 0), int(1, codec), sized(), sized(value));
+    return { end: offset + 1, bytes: sealed(Buffer.concat([int(8, offset), message])) };
+  };
+  const [broken, ...inner] = ['a', 'b', 'c'].map((text, k) => old(k, NONE, Buffer.from(text)));
+  broken!.bytes[26] = 0;
+  const packed = old(2, GZIP, gzipSync(Buffer.concat(inner.map(({ bytes }) => bytes))));
+  const { from, skipped } = open([[broken!, packed]]);
+  const { positions } = await from(0);
+  expect([await from(...positions), skipped]).toEqual([{ texts: ['b', 'c'], positions: [3] }, [1]]);
 });

@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import type { Broker } from 'kafkajs/src/broker/index.js';
 import Fetch from 'kafkajs/src/protocol/requests/fetch/index.js';
 import { expect, test } from 'vitest';
+import { checkedBatches } from '#runtime/bus/kafka/checksums.ts';
 import { openLz4, openSnappy } from '#runtime/bus/kafka/codecs.ts';
 import { openReader, recordOf } from '#runtime/bus/kafka/reader.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
@@ -140,35 +141,77 @@ test('a response means what it means to kafkajs, in every version and wherever i
   await fc.assert(property, RUNS);
 });
 
+/** Reads each log from `start` to its end, and returns the offsets that the values of its records name. Every fetch must move on. */
+const consumed = async (all: readonly Asked['log'][], how: Manner, start: number) => {
+  const fetch: Broker['fetch'] = ({ topics }) => {
+    const asked = topics[0]!.partitions.map(({ partition, fetchOffset }) => {
+      return { log: all[partition]!, partition, from: Number(fetchOffset) };
+    });
+    return ours(how.version).decode(responseOf(asked, how));
+  };
+  const { link } = openPartitions(all.map(() => 1));
+  const settings: Partial<KafkaSettings> = { now: () => 0, ends: () => {}, say: () => {} };
+  const reader = openReader(
+    { ...link, node: async () => ({ fetch }) as Broker },
+    settings as KafkaSettings,
+    { failed: () => {}, worked: () => {} },
+  );
+  const got = all.map((): number[] => []);
+  let at: readonly number[] = all.map(({ end }) => Math.min(start, end));
+  while (all.some(({ end }, k) => at[k] !== end)) {
+    const { records, positions } = await reader.fetch('t', 'g', at, 3, PATIENCE_MS);
+    for (const { partition, value } of records) got[partition]!.push(Number(String(value)));
+    expect(positions).not.toEqual(at);
+    expect(positions.filter((one, k) => one < at[k]! || one > all[k]!.end)).toEqual([]);
+    at = positions;
+  }
+  return got;
+};
+
 test('a consumer gets each committed record once and in order, and every fetch moves it on', async () => {
   const manner = fc.record({ version, cutAt: fc.nat(400) });
   const logs = fc.array(steps.map(logOf), { minLength: 1, maxLength: 3 });
   const property = fc.asyncProperty(logs, manner, fc.nat(4), async (all, how, start) => {
-    const fetch: Broker['fetch'] = ({ topics }) => {
-      const asked = topics[0]!.partitions.map(({ partition, fetchOffset }) => {
-        return { log: all[partition]!, partition, from: Number(fetchOffset) };
-      });
-      return ours(how.version).decode(responseOf(asked, how));
-    };
-    const { link } = openPartitions(all.map(() => 1));
-    const settings: Partial<KafkaSettings> = { now: () => 0, ends: () => {} };
-    const reader = openReader(
-      { ...link, node: async () => ({ fetch }) as Broker },
-      settings as KafkaSettings,
-      { failed: () => {}, worked: () => {} },
+    expect(await consumed(all, how, start)).toEqual(
+      all.map(({ visible }) => visible.filter((offset) => offset >= start)),
     );
-    const got = all.map((): number[] => []);
-    let at: readonly number[] = all.map(({ end }) => Math.min(start, end));
-    while (all.some(({ end }, k) => at[k] !== end)) {
-      const { records, positions } = await reader.fetch('t', 'g', at, 3, PATIENCE_MS);
-      for (const { partition, value } of records) got[partition]!.push(Number(String(value)));
-      expect(positions).not.toEqual(at);
-      expect(positions.filter((one, k) => one < at[k]! || one > all[k]!.end)).toEqual([]);
-      at = positions;
-    }
-    expect(got).toEqual(all.map(({ visible }) => visible.filter((offset) => offset >= start)));
   });
   await fc.assert(property, RUNS);
+});
+
+/** The offset, the length and the leader's epoch come before, and no checksum covers them. */
+const CHECKED_FROM = 16;
+
+test('a changed byte costs the records of its batch and no others', async () => {
+  const manner = fc.record({ version, cutAt: fc.nat(1000) });
+  const change = fc.tuple(fc.nat(), fc.nat(), fc.integer({ min: 1, max: 255 }));
+  const property = fc.asyncProperty(steps, manner, change, async (given, how, [k, at, bits]) => {
+    const log = logOf(given);
+    const { bytes, end } = log.batches[k % log.batches.length]!;
+    const first = Number(bytes.readBigInt64BE(0));
+    bytes[CHECKED_FROM + (at % (bytes.length - CHECKED_FROM))]! ^= bits;
+    const others = log.visible.filter((offset) => offset < first || offset >= end);
+    expect(await consumed([log], how, 0)).toEqual([others]);
+  });
+  // The marker of an aborted transaction is damaged, and its producer commits the next one.
+  const aborting = (['transaction', 'abort', 'transaction'] as const).map((kind): Step => {
+    return { kind, producer: 1, codec: 0, isAppendTime: false, kept: [true] };
+  });
+  const how = { version: 11, cutAt: 1000 };
+  await fc.assert(property, { ...RUNS, examples: [[aborting, how, [1, 50, 1]]] });
+});
+
+test('a batch that is shorter than any header is damaged, whatever its format', () => {
+  for (const kind of ['old', 'plain'] as const) {
+    const one: Step = { kind, producer: 1, codec: 0, isAppendTime: false, kept: [true] };
+    const bytes = sealed(bytesOf(one, 0, one.kept));
+    for (let length = 0; length <= 16; length++) {
+      bytes.writeUInt32BE(length, 8);
+      for (const sent of [bytes, bytes.subarray(0, 12 + length)]) {
+        expect(checkedBatches(sent)).toMatchObject({ batches: [], damaged: { end: undefined } });
+      }
+    }
+  }
 });
 
 const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });
@@ -181,11 +224,19 @@ const damaged = (bytes: Buffer, changes: readonly (readonly [number, number])[])
 
 test('a damaged response is decoded or refused with an error', async () => {
   const property = fc.asyncProperty(steps, version, damage, async (given, version, changes) => {
-    const asked = [{ log: logOf(given), partition: 0, from: 0 }];
-    const bytes = damaged(responseOf(asked, { version, cutAt: 1000 }), changes);
-    await ours(version)
-      .decode(bytes)
-      .catch((error: unknown) => expect(error).toBeInstanceOf(Error));
+    const answer = (log: Asked['log']) =>
+      responseOf([{ log, partition: 0, from: 0 }], { version, cutAt: 1000 });
+    const log = logOf(given);
+    // Only damage that was there before the checksum was made reaches the decoders of records.
+    const batches = log.batches.map((one) => ({
+      ...one,
+      bytes: sealed(damaged(one.bytes, changes)),
+    }));
+    for (const bytes of [damaged(answer(log), changes), answer({ ...log, batches })]) {
+      await ours(version)
+        .decode(bytes)
+        .catch((error: unknown) => expect(error).toBeInstanceOf(Error));
+    }
   });
   await fc.assert(property, RUNS);
 });
