@@ -130,7 +130,10 @@ export const verdictOf = ({ height, refusals }: OrderState): Verdict => {
 
 /**
  * True if the order is committed and every enforcer of the genesis has answered. Dead letters settle nothing: they are unsigned and
- * may be repeated, so their number does not show that every validator has refused.
+ * may be repeated, so their number does not show that every validator has refused. Neither does the refusal of a bad copy, because
+ * the other validators then send a good one.
  */
 export const isSettled = (state: OrderState, enforcers: number): boolean =>
-  state.height !== undefined && state.answered.size >= enforcers;
+  state.height !== undefined &&
+  state.answered.size >= enforcers &&
+  !state.acks.values().some(({ code, reason }) => isOfBadCopy(code, reason));

@@ -250,6 +250,18 @@ test('the refusal of a bad copy does not replace what an agent has said of the o
   expect(resultsOf(bad)).toMatchObject([{ result: 'failed' }]);
 });
 
+test('an order is not settled by the refusal of a bad copy, because a good copy follows', () => {
+  const bad = ackOf({ result: 'failed', errorCode: 'proof-merkle', reason: INVALID_PROOF });
+  const state = heard(
+    [TOPICS.policyAcks, bad],
+    [TOPICS.policyUpdates, recordOf(updateOf(ordered.added))],
+  );
+  expect(isSettled(state, 1)).toBe(false);
+  recordMessage(state, order, TOPICS.policyAcks, ackOf(), chainTrust);
+  expect(isSettled(state, 1)).toBe(true);
+  expect([...state.acks.values()]).toMatchObject([{ result: 'applied' }]);
+});
+
 test('what stands is what the bus proves, less what was removed or has ended', async () => {
   const folder = temporaryFolder();
   const topics = Object.values(TOPICS);
