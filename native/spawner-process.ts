@@ -68,7 +68,7 @@ const carriedOut = async ({ runs, path, mayCall }: RunOrder): Promise<readonly R
   return all;
 };
 
-// Signals from Ctrl-C or a service manager are meant for the parent, which may need this helper to shut down cleanly.
+// Signals from a service manager are meant for the parent, which may need this helper to shut down cleanly.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {});
 process.on('disconnect', () => {
   for (const child of running) child.kill('SIGKILL');

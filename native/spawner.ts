@@ -90,6 +90,8 @@ const begin = (): Hand => {
     // The flags of this process are not inherited, because they may enable a profiler or debugger.
     execArgv: ['--no-warnings', '--max-semi-space-size=1'],
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    // A terminal sends Ctrl-C to the whole process group, which would end a program, or the helper before it can ignore signals.
+    detached: true,
   });
   const begun: Hand = { child, open: new Map() };
   let hasStarted = false;

@@ -3,7 +3,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { json } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, assert, beforeAll, describe, expect, test, vi } from 'vitest';
 import { until } from '#test/kit/actors/system.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { commandOf, isAlive, ownSpawner, smallOf } from '#test/kit/machine/small-process.ts';
@@ -50,6 +50,13 @@ test('a program that takes too long or prints too much is ended', async () => {
 test('output that was cut is no success, although the program has ended with 0', async () => {
   const ran = await run(['sh', '-c', '(sleep 0.05; echo too much) &'], { outputBytesMax: 3 });
   expect(ran).toMatchObject({ how: 'failed' });
+});
+
+test('programs run outside the process group of the caller, to which a terminal sends Ctrl-C', async () => {
+  const groupIn = (stat: string) => stat.split(') ').at(-1)!.split(' ')[2];
+  const ran = await run(['cat', '/proc/self/stat']);
+  assert(ran.how === 'ended');
+  expect(groupIn(ran.out)).not.toBe(groupIn(readFileSync('/proc/self/stat', 'utf8')));
 });
 
 test('several at once each get their own answer', async () => {
