@@ -43,7 +43,7 @@ export type Batch = {
   readonly remove: readonly Entry[];
   /** Policies that are already in force and have received a newer proof. */
   readonly renewed: readonly Entry[];
-  /** Policies that exceed a cap. `refused` has the reasons. */
+  /** Policies that are recorded but not enforced, such as those that exceed a cap. `refused` has the reasons. */
   readonly held: readonly Entry[];
   readonly refused: readonly Refusal[];
   /** The entries of `remove` whose ids newer policies of the same fetch have taken. */

@@ -54,6 +54,8 @@ export type Verdict =
   | { readonly kind: 'remove'; readonly entry: Entry }
   /** The policy needs an operator's approval, or the agent has not yet surveyed its host. */
   | { readonly kind: 'held'; readonly entry: Entry; readonly why: Cap }
+  /** The policy is refused for a reason that may end by itself. It is recorded, so that a later proof does not bring it into force. */
+  | { readonly kind: 'barred'; readonly entry: Entry; readonly why: Prohibition }
   /**
    * The update is a duplicate from another validator, was read again, or expired before this agent first started. It needs no action
    * and no acknowledgement.
@@ -147,6 +149,15 @@ export const prohibitionOf = (
   return local.ok ? undefined : local.error;
 };
 
+const prohibited = (entry: Entry, why: Prohibition): Result<Verdict, Refusal> => {
+  if (why.code === HOST_UNSEEN) return ok({ kind: 'held', entry, why });
+  // Such a policy is not meant for this agent, and only other settings can change that.
+  const isForOthers = why === EARLIER_CHAIN || why.code === NOT_CANARY;
+  return isForOthers
+    ? refusal(entry.id, why.code, why.reason, entry.ruleHash)
+    : ok({ kind: 'barred', entry, why });
+};
+
 /** Decides what to do with a verified update. */
 export const judge = (
   update: VerifiedUpdate,
@@ -177,7 +188,7 @@ export const judge = (
   }
   // A policy that has failed was admitted, and the backend may still have it. Holding it now would not take it out.
   if (isSame && desired(previous, atMs)) return ok({ kind: 'apply', entry });
-  // A policy that was removed for an allowance or a protected address stays removed, however late another proof arrives.
+  // A policy that was removed or refused for an allowance or a protected address stays so, however late another proof arrives.
   if (isSame && previous.status === 'removed') return known;
   // The policy has used up its lifetime, even if a clock that is behind says otherwise.
   if (isSame && previous.status === 'expired') return known;
@@ -193,8 +204,7 @@ export const judge = (
   const isCap = !guarded.ok && CAPS.has(guarded.error.code);
   if (!guarded.ok && !isCap) return refusal(id, guarded.error.code, guarded.error.reason, ruleHash);
   const prohibition = prohibitionOf(entry, agentRules, situation.host, situation.allowed);
-  if (prohibition?.code === HOST_UNSEEN) return ok({ kind: 'held', entry, why: prohibition });
-  if (prohibition !== undefined) return refusal(id, prohibition.code, prohibition.reason, ruleHash);
+  if (prohibition !== undefined) return prohibited(entry, prohibition);
   if (isLetThrough) return ok({ kind: 'apply', entry });
   const why = guarded.ok ? capOf(entry.rule, agentRules, situation) : guarded.error;
   return why === undefined ? ok({ kind: 'apply', entry }) : ok({ kind: 'held', entry, why });

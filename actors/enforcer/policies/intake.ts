@@ -19,7 +19,7 @@ import { followTrace, onFetched, poll, traceOf } from '#runtime/bus/subscription
 import { type Admission, admissionOf } from '../guardrails/admission.ts';
 import { countLastMinute, recordAdmission } from '../guardrails/admission-history.ts';
 import { admissionCap } from '../guardrails/admission-limits.ts';
-import { heldForHost, hold, release } from '../guardrails/held-policies.ts';
+import { heldForHost, hold, refusalOf, release } from '../guardrails/held-policies.ts';
 import { cutOffPeers } from '../guardrails/protected-addresses.ts';
 import { type Allowance, judge, type Verdict } from '../guardrails/verdict.ts';
 import { type Refusal, verifierOf } from '../proof/verification.ts';
@@ -264,6 +264,8 @@ const judgeAll = (
     else if (verdict.value.kind === 'held') {
       batch.refused.push(hold(state, verdict.value.entry, verdict.value.why, fx));
       batch.held.push(verdict.value.entry);
+    } else if (verdict.value.kind === 'barred') {
+      bar(state, verdict.value, batch, atMs);
     } else if (verdict.value.kind !== 'known') {
       const { id, rule, expiresMs } = verdict.value.entry;
       const before = registry.entries.get(id);
@@ -285,6 +287,20 @@ const judgeAll = (
     }
   }
   return batch;
+};
+
+/** Records a refused policy like one that was in force when the same reason arose. */
+const bar = (
+  state: State,
+  { entry, why }: Extract<Verdict, { kind: 'barred' }>,
+  batch: GrowingBatch,
+  atMs: number,
+): void => {
+  Object.assign(entry, { status: 'removed', reason: codedReason(why), endedAtMs: atMs });
+  if (state.registry.entries.has(entry.id)) state.activeTotals = undefined;
+  state.registry.entries.set(entry.id, entry);
+  batch.held.push(entry);
+  batch.refused.push(refusalOf(entry, why));
 };
 
 /** Records a verdict in the registry and the batch. Returns true if it adds a policy that is to be brought into force. */

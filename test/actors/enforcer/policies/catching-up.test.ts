@@ -109,15 +109,33 @@ test('a late proof of the policy that had the id before is not acknowledged as a
 });
 
 test('a refusal has one acknowledgement id for all copies, and another when it recurs after the policy was in force', async () => {
+  const neverBlock = ['198.51.100.7/32'];
+  const first = await home.begin({ neverBlock });
+  await first.receive(updateOf(policy), updateOf(policy, { commitProof: policy.later }, 'v2'));
+  await home.end();
+  const second = await home.begin();
+  await second.receive(updateOf(policy, {}, 'v2'));
+  await home.end();
+  const agents = [first, second, await home.begin({ neverBlock })];
+  const acks = agents.flatMap((agent) => agent.acks());
+  expect(acks).toEqual(['failed never-block', 'applied', 'failed never-block']);
+  expect(new Set(agents.flatMap((agent) => agent.ackIds)).size).toBe(3);
+});
+
+test('a policy that was refused to protect the host is not enforced by a later proof, also after a restart', async () => {
   const host = { ...NO_HOST, admins: [hostCidr(parseIp('198.51.100.7')!)] };
   const agent = await home.begin();
   await agent.tell({ kind: 'surveyed', host });
-  await agent.receive(updateOf(policy), updateOf(policy, { commitProof: policy.later }, 'v2'));
+  await agent.receive(updateOf(policy));
   await agent.tell({ kind: 'surveyed', host: NO_HOST });
   await agent.receive(updateOf(policy, {}, 'v2'));
-  await agent.tell({ kind: 'surveyed', host });
-  expect(agent.acks()).toEqual(['failed admin-session', 'applied', 'failed admin-session']);
-  expect(new Set(agent.ackIds).size).toBe(3);
+  expect(agent.acks()).toEqual(['failed admin-session']);
+  await home.end();
+  const again = await home.begin();
+  await again.receive(updateOf(policy, { commitProof: policy.later }, 'v2'));
+  expect(await viewsOf(again)).toMatchObject([
+    { status: 'removed', reason: expect.stringMatching(/^admin-session: /) },
+  ]);
 });
 
 test.each([
