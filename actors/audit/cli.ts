@@ -1,7 +1,8 @@
 /** The command `audit`, which reads a node's log from its files, and the hook by which other commands are recorded. */
-import { type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { didYouMean } from '#runtime/topology/nearest.ts';
 import { actorsOf, folderAt } from '#runtime/topology/view.ts';
+import { fail } from './folder.ts';
 import { post } from './inbox.ts';
 import { exported, listed } from './list-command.ts';
 import { summaries } from './summaries.ts';
@@ -9,6 +10,13 @@ import { verify } from './verify-command.ts';
 
 const ACTIONS: { readonly [word: string]: Command } = { verify, list: listed, export: exported };
 const WORDS = Object.keys(ACTIONS);
+
+/** A log and its data folder are private, so other users meet a refusal of the system. Any other fault is thrown again. */
+const unreadable = (io: CliIo, fault: NodeJS.ErrnoException): number => {
+  if (fault.path === undefined) throw fault;
+  const remedy = fault.code === 'EACCES' ? ': run this as its owner or as root' : '';
+  return fail(io, `${fault.path} cannot be read (${fault.code})${remedy}`);
+};
 
 const audit: Command = {
   summary: summaries.audit,
@@ -22,7 +30,9 @@ The folder is a data folder (by default ./data), or a copy of the log's own. A t
 start of the node, stands for its data folder. The node need not be running.`,
   run: async ([word, ...args], io) => {
     if (word === undefined) return refuse(io, audit, `${WORDS.join(', ')} is missing`);
-    if (Object.hasOwn(ACTIONS, word)) return ACTIONS[word]!.run(args, io);
+    if (Object.hasOwn(ACTIONS, word)) {
+      return ACTIONS[word]!.run(args, io).catch((fault) => unreadable(io, fault));
+    }
     io.err(`unknown action ${word}${didYouMean(word, WORDS)} (${WORDS.join(', ')})`);
     return EXIT.usage;
   },

@@ -18,7 +18,10 @@ export type AuditPaths = {
 
 const genesisIn = (folder: string): string => join(folder, 'genesis.json');
 
-const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
+/** Throws if the path cannot be reached, because a log that this user may not read must not be reported as missing. */
+const statOf = (path: string) => statSync(path, { throwIfNoEntry: false });
+
+const isFolder = (path: string): boolean => statOf(path)?.isDirectory() === true;
 
 export const fail = (io: CliIo, reason: string): number => {
   if (io.json) io.out(JSON.stringify({ ok: false, error: reason }));
@@ -69,7 +72,7 @@ export const placeOf = async (
     return ofTopology(io, word, sets);
   }
   if (sets !== undefined) return err(fail(io, '--set changes a topology: name it, too'));
-  if (!existsSync(folder)) return err(noLog(io, folder));
+  if (statOf(folder) === undefined) return err(noLog(io, folder));
   if (!isFolder(folder)) {
     return err(fail(io, `${folder} is a file: give a data folder, that of a log, or a topology`));
   }

@@ -2,7 +2,6 @@
 import {
   appendFileSync,
   closeSync,
-  existsSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -75,10 +74,10 @@ export const hold = (
   return count;
 };
 
-/** Returns the heads of all nodes that are stored in this folder. Invalid lines are skipped. */
+/** Returns the heads of all nodes that are stored in this folder. Invalid lines are skipped. Throws if a file cannot be read. */
 export const heldIn = (folder: string, crypto: Crypto): readonly Head[] => {
   const held = folderOf(folder);
-  if (!existsSync(held)) return [];
+  if (statSync(held, { throwIfNoEntry: false }) === undefined) return [];
   return readdirSync(held)
     .flatMap((name) => linesOf(join(held, name)))
     .flatMap((line) => {

@@ -6,6 +6,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
@@ -42,6 +43,20 @@ test('a log that nobody has touched is whole, and verify says whose key has sign
   expect(out).toMatch(/^5 entries are whole, 1 to 5; the last has the hash [0-9a-f]{64}\n/);
   expect(out).toMatch(/signed by [0-9a-f]{64} \(detector\)/);
   expect(code).toBe(0);
+});
+
+test('what cannot be read is named with its cause, and is not taken for a missing log or missing heads', async () => {
+  // A link to itself fails as a folder without permission does, and also for root.
+  const closed = path.join(folder, 'held');
+  symlinkSync(closed, closed);
+  for (const words of [
+    ['list', closed],
+    ['verify', data.path, '--against', folder],
+  ]) {
+    const { code, err } = await commandLine('audit', ...words);
+    expect(err).toContain(`error: ${closed} cannot be read (ELOOP)`);
+    expect(code).toBe(1);
+  }
 });
 
 test.for([1, 2, 3, 4])('without entry %i verify names it', async (seq) => {
