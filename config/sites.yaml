@@ -22,7 +22,9 @@ nodes:
   south:
     address: /ip4/127.0.0.1/tcp/7402
     key: "0000000000000000000000000000000000000000000000000000000000000002"
-bus: { driver: embedded }
+bus:
+  driver: embedded
+  topics: { control.audit.v1: control.audit.v1 } # nodes hold the heads of each other's audit logs
 database: { url: embedded }
 # Pins nothing that exists: the start is refused until the hash is set.
 genesis:
