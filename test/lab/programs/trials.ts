@@ -12,6 +12,7 @@ import { CHORE_TRIALS } from './chores.ts';
 import { FORGED_TRIALS } from './forged.ts';
 import { TOOL_TRIALS } from './load-tools.ts';
 import { LOGIN_TRIALS } from './logins.ts';
+import { PARTNER_TRIALS } from './partners.ts';
 import { PATIENT_TRIALS } from './patient-clients.ts';
 import { RECORDER_PROGRAMS, record } from './recorder.ts';
 import { SHARED_TRIALS } from './shared-addresses.ts';
@@ -33,6 +34,7 @@ export const TRIALS: readonly Trial[] = [
   ...BUSY_TRIALS,
   ...UPKEEP_TRIALS,
   ...PATIENT_TRIALS,
+  ...PARTNER_TRIALS,
 ];
 
 /** The programs that a trial needs and this machine lacks. */
