@@ -58,9 +58,9 @@ export const outcomesOf = (view: DataView, row: number): readonly Outcome[] => {
   return outcomes.filter(({ value, limit }) => value >= limit);
 };
 
-/** Like `outcomesOf`, for a window of 60 s. */
+/** Like `outcomesOf`, for a window of 60 s. Slow reads do not count, because a downloader that limits its rate reads like that. */
 export const slowOutcomesOf = (view: DataView, row: number): readonly Outcome[] => {
-  const value = get.stalls(view, row);
+  const value = get.slowRequests(view, row);
   if (value < WAITING_LIMIT || !isLoneStranger(view, row)) return [];
   return [{ threat: 'dos', feature: 'walk.waitingConnections', value, limit: WAITING_LIMIT }];
 };

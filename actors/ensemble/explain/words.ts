@@ -98,7 +98,7 @@ const WALKS = lookupTable<string>({
   refusedLogins: 'failed logins or short login sessions',
   unusedConnections: 'completed connections without data',
   repeatedRequests: 'similar requests with responses of one size',
-  waitingConnections: 'stalled connections (slow requests or slow reads)',
+  waitingConnections: 'connections with requests that do not end',
 });
 
 /** Why a committed anomaly led to no policy, by code. */

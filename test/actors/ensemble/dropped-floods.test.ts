@@ -76,6 +76,19 @@ const waiting =
     }
   };
 
+/** A downloader shares its bandwidth among 200 connections, so each has a full window most of the time. */
+const throttled = (scene: Scene): void => {
+  for (let k = 0; k < 200; k += 1) {
+    const line = opened(scene, STRANGER, k / 20, k);
+    line.say('client', 120, IN_PLAIN[0]);
+    line.wait(7e6);
+    line.say('server', 64_000, IN_PLAIN[1]);
+    const acknowledgement = scene.packets.pop()!;
+    const timeUs = acknowledgement.timeUs + 10e6;
+    scene.packets.push({ ...acknowledgement, window: 0 }, { ...acknowledgement, timeUs });
+  }
+};
+
 /** Somebody else behind the address has read pages before. */
 const besideReader =
   (attack: (scene: Scene) => void) =>
@@ -212,6 +225,7 @@ test.each<[string, string, (scene: Scene) => void]>([
     'rate_limit',
     besidePartner(forged(waiting(STRANGER, 160))),
   ],
+  ['200 downloads that are throttled', 'rate_limit', throttled],
   ['100 requests that never end', 'rate_limit', waiting(STRANGER, 100)],
   ['200 of them from behind a NAT', 'rate_limit', besideReader(waiting(STRANGER, 200))],
   ['200 of them of a colleague', 'rate_limit', waiting(COLLEAGUE, 200)],
