@@ -64,7 +64,10 @@ export const PACKET = layoutOf({
    */
   tcpSequence: 'u32',
   tcpAcknowledgement: 'u32',
-  /** For DNS, the registered domain of the query (DOMAIN_LETTERS). For an HTTP request, a hash of its path. */
+  /**
+   * For DNS, the registered domain of the query (DOMAIN_LETTERS). For an HTTP request, the head is a hash of its path. For GET and
+   * HEAD, the tail is a hash of its URL and range.
+   */
   domainHead: 'u32',
   domainTail: 'u32',
   /**

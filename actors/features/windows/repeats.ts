@@ -1,6 +1,6 @@
 /**
- * Whether a client repeats one request and gets the same response. Over TLS only sizes can be compared. Legitimate
- * busy programs request or send different things.
+ * Whether a client repeats one request and gets the same response. Legitimate busy programs request or send different things, but
+ * these often have one size. So sizes are enough to count a bot at its server, and not to accuse the client itself.
  */
 import { REPEATS_MAX, REPEATS_UNIT } from '#proto/flow-batch.ts';
 import type { Segment } from './segment.ts';
@@ -19,21 +19,21 @@ type Run = {
 export type Repeats = {
   readonly requests: Run;
   readonly connections: Run;
-  /** The hash of the newest path, and a count of the requests whose path differed from the one before. */
-  readonly paths: { newest: number; length: number };
+  /** The hash of what the newest request fetched, and a count of the requests that fetched the same as the one before. */
+  readonly fetches: { newest: number; length: number };
   second: number;
 };
 
 export const newRepeats = (): Repeats => ({
   requests: { asked: 0, answerBytes: 0, length: 0, hasHandshake: false },
   connections: { asked: 0, answerBytes: 0, length: 0, hasHandshake: false },
-  paths: { newest: 0, length: 0 },
+  fetches: { newest: 0, length: 0 },
   second: 0,
 });
 
 export const forgetRepeats = (repeats: Repeats): void => {
   repeats.requests.length = repeats.connections.length = repeats.second = 0;
-  repeats.paths.newest = repeats.paths.length = 0;
+  repeats.fetches.newest = repeats.fetches.length = 0;
 };
 
 /** The share of a run that is left after a second. A run thus covers about ten seconds, and a monitor's checks never add up. */
@@ -49,7 +49,7 @@ const age = (repeats: Repeats, second: number): void => {
   if (second <= repeats.second) return;
   shorten(repeats.requests, second - repeats.second);
   shorten(repeats.connections, second - repeats.second);
-  shorten(repeats.paths, second - repeats.second);
+  shorten(repeats.fetches, second - repeats.second);
   repeats.second = second;
 };
 
@@ -86,11 +86,11 @@ const extend = (
 const endsInRun = ({ asked, answerBytes }: Run, turn: Turn): boolean =>
   turn.lastAnswerBytes === answerBytes && turn.initiatorBytes % asked === 0;
 
-/** Hashes and numbers give different objects names of one length. The query is left out, because floods vary it to bypass caches. */
-const notePath = ({ paths }: Repeats, hash: number): void => {
-  if (hash === 0 || hash === paths.newest) return;
-  if (paths.newest !== 0) paths.length = Math.min(LENGTH_MAX, paths.length + 1);
-  paths.newest = hash;
+/** The hash is 0 if the request is encrypted or may have a body. */
+const noteFetch = ({ fetches }: Repeats, hash: number): void => {
+  if (hash === 0) return;
+  if (hash === fetches.newest) fetches.length = Math.min(LENGTH_MAX, fetches.length + 1);
+  fetches.newest = hash;
 };
 
 /** Follows a packet of a conversation that the client has begun. */
@@ -103,7 +103,7 @@ export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   if (turn.asked) {
     const isFirstAnswer = turn.readBytes === turn.answerBytes;
     extend(requests, turn.askedBytes, turn.readBytes, isTls && isFirstAnswer);
-    notePath(repeats, p.pathHash);
+    noteFetch(repeats, p.fetchHash);
   }
   if (!turn.closed) return;
   if (endsInRun(requests, turn)) extend(requests, requests.asked, turn.lastAnswerBytes);
@@ -117,6 +117,7 @@ export const noteLoggedRepeat = (repeats: Repeats, p: Segment, turn: Turn, hash:
   age(repeats, p.second);
   if (hash === 0) requests.length = Math.max(0, requests.length - OTHER_WEIGHT);
   else extend(requests, hash, turn.readBytes);
+  noteFetch(repeats, hash);
 };
 
 /** A run of this length takes 100 answered requests a second. */
@@ -160,15 +161,19 @@ const lengthUnlessBlocks = ({ length, answerBytes, hasHandshake }: Run): number 
   return length > 0 && isBlock(answerBytes) ? 0 : length;
 };
 
-/** How many of the `requestCount` requests since `fromSecond` were the same, in REPEATS_UNIT. */
+/**
+ * How many of the `requestCount` requests since `fromSecond` repeated work that the server had just done, in REPEATS_UNIT. They were
+ * seen to fetch the same thing, or each had a TLS handshake of its own.
+ */
 export const repeatsAmong = (
   repeats: Repeats,
   requestCount: number,
   fromSecond: number,
 ): number => {
   if (repeats.second < fromSecond) return 0;
-  const { requests, connections, paths } = repeats;
+  const { requests, connections, fetches } = repeats;
   const longest = Math.max(lengthUnlessBlocks(requests), lengthUnlessBlocks(connections));
-  const sameCount = Math.max(0, longest - paths.length);
+  const handshakes = connections.hasHandshake ? lengthUnlessBlocks(connections) : 0;
+  const sameCount = Math.max(handshakes, Math.min(longest, fetches.length));
   return Math.floor(Math.min(requestCount, sameCount) / REPEATS_UNIT);
 };

@@ -22,8 +22,8 @@ export type Segment = {
   /** The sender is in a peer-to-peer network for files or updates. */
   isShared: boolean;
   nameHash: number;
-  /** Hash of the path of a plain HTTP request; 0 = none. */
-  pathHash: number;
+  /** Hash of the URL and range of a plain GET or HEAD request; 0 = none. */
+  fetchHash: number;
   clientHash: number;
   windowBytes: number;
   ttl: number;
@@ -59,7 +59,7 @@ export const newSegment = (): Segment => ({
   speech: 0,
   isShared: false,
   nameHash: 0,
-  pathHash: 0,
+  fetchHash: 0,
   clientHash: 0,
   windowBytes: 0,
   ttl: 0,
@@ -120,7 +120,7 @@ export const readSegment = (p: Segment, view: DataView, row: number, second: num
   p.isShared =
     p.speech === SPEECH.updates || (view.getUint32(at + P.doubts, true) & DOUBT.shares) !== 0;
   p.nameHash = view.getUint32(at + P.nameHash, true);
-  p.pathHash = p.speech === SPEECH.webRequest ? view.getUint32(at + P.domainHead, true) : 0;
+  p.fetchHash = p.speech === SPEECH.webRequest ? view.getUint32(at + P.domainTail, true) : 0;
   p.clientHash = view.getUint32(at + P.clientHash, true);
   p.ttl = view.getUint8(at + P.ttl);
   const marks = view.getUint8(at + P.marks);

@@ -71,6 +71,12 @@ const isMadeUp = (word: string): boolean =>
 const isOpaque = (path: string, head: string): boolean =>
   OPAQUE.test(path) || (OPAQUE_FOLDER.test(path) && head.includes('\r\n\r\n') && !AGENT.test(head));
 
+const RANGE = /\r\nRange:[^\r]{0,80}/i;
+
+/** A hash of what a request fetches. It is 0 for other methods, because their bodies may differ. */
+const fetchHashOf = (method: string | undefined, url: string, head: string): number =>
+  method === 'GET' || method === 'HEAD' ? hashOfLetters(url + (RANGE.exec(head)?.[0] ?? '')) : 0;
+
 const ofRequest = (head: string, out: DataView, base: number): number => {
   const found = REQUEST.exec(head);
   if (found === null) return CLUE.asks;
@@ -81,6 +87,7 @@ const ofRequest = (head: string, out: DataView, base: number): number => {
   const madeUp = path.split(/[^a-z0-9]+/i).some(isMadeUp);
   // A random-looking path is a different URL with each query, while an ordinary path remains the same page.
   out.setUint32(base + P.domainHead, hashOfLetters(madeUp ? path + query : path), true);
+  out.setUint32(base + P.domainTail, fetchHashOf(method, path + query, head), true);
   putRequestDoubts(head, isSent, HARMLESS.test(path), out, base);
   return (
     CLUE.asks |

@@ -22,10 +22,11 @@ const SAME: Sizes = () => [120, 700];
 const BLOCKS: Sizes = () => [120, 4_096 + 290];
 const OVER_TLS = [SECRET, SECRET];
 const IN_PLAIN = ['GET /disk.img HTTP/1.1', 'HTTP/1.1 206 Partial Content'];
+const UPLOADS = ['PUT /disk.img HTTP/1.1', 'HTTP/1.1 204 No Content'];
 
 /** 1,000 requests a second for three seconds, so many over each connection. */
 const asking =
-  (client: Address, sizes: Sizes, each: number, idleS = 0, texts = OVER_TLS) =>
+  (client: Address, sizes: Sizes, each: number, idleS = 0, texts = IN_PLAIN) =>
   (scene: Scene): void => {
     for (let first = 0; first < 3_000; first += each) {
       const line = opened(scene, client, first / 1_000 - idleS, first);
@@ -40,12 +41,12 @@ const asking =
 
 /** 1,000 plain requests a second for three seconds, all of one size and with the same response. */
 const lookingUp =
-  (urlOf: (k: number) => string) =>
+  (urlOf: (k: number) => string, headerOf = (_k: number) => '') =>
   (scene: Scene): void => {
     const line = opened(scene, STRANGER, 0, 0);
     for (let k = 0; k < 3_000; k += 1) {
       line.wait(Math.max(0, scene.beganUs + k * 1_000 - line.nowUs()));
-      line.say('client', 120, `HEAD ${urlOf(10_000 + k)} HTTP/1.1\r\n`);
+      line.say('client', 120, `HEAD ${urlOf(10_000 + k)} HTTP/1.1\r\n${headerOf(10_000 + k)}`);
       line.say('server', 150, 'HTTP/1.1 200 OK');
     }
   };
@@ -165,7 +166,7 @@ test.each<[string, string, (scene: Scene) => void]>([
   [
     'the same, with signatures that differ in length',
     'drop',
-    asking(STRANGER, (k) => [120, 700 + (k % 3)], 1),
+    asking(STRANGER, (k) => [120, 700 + (k % 3)], 1, 0, OVER_TLS),
   ],
   ['200 requests that never end', 'drop', waiting(STRANGER, 200)],
   [
@@ -204,15 +205,31 @@ test.each<[string, string, (scene: Scene) => void]>([
     'rate_limit',
     asking(STRANGER, (k) => (k % 500 === 0 ? [517, 3_000] : BLOCKS(k)), 500),
   ],
-  ['the same, a connection for each', 'rate_limit', asking(STRANGER, BLOCKS, 1, 0, IN_PLAIN)],
+  ['the same, a connection for each', 'rate_limit', asking(STRANGER, BLOCKS, 1)],
   [
     'a flood of TLS handshakes of the size of a block',
     'drop',
-    asking(STRANGER, () => [517, 4_500], 1),
+    asking(STRANGER, () => [517, 4_500], 1, 0, OVER_TLS),
   ],
   ['a flood for a page larger than a block', 'drop', asking(STRANGER, () => [120, 5_500], 500)],
   ['lookups of different objects', 'rate_limit', lookingUp((k) => `/objects/${k}`)],
-  ['a flood that varies its query', 'drop', lookingUp((k) => `/objects?${k}`)],
+  ['the same by a key in the query', 'rate_limit', lookingUp((k) => `/objects?${k}`)],
+  [
+    'the same over TLS, which shows only sizes',
+    'rate_limit',
+    asking(STRANGER, SAME, 500, 0, OVER_TLS),
+  ],
+  ['lookups of one object', 'drop', lookingUp(() => '/objects?1')],
+  [
+    'different ranges of one object',
+    'rate_limit',
+    lookingUp(
+      () => '/object',
+      (k) => `Range: bytes=${k}0-${k}9\r\n`,
+    ),
+  ],
+  ['uploads of equal chunks', 'rate_limit', asking(STRANGER, () => [3_000, 90], 500, 0, UPLOADS)],
+  ['the same, over a connection each', 'rate_limit', asking(STRANGER, SAME, 1, 0, UPLOADS)],
   ['connections that are used after two seconds', 'rate_limit', pausing(2)],
   ['connections that stay unused for long', 'drop', pausing(20)],
   ['calls through a relay', 'rate_limit', asking(STRANGER, () => [210, 210], 500)],

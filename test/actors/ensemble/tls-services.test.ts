@@ -29,8 +29,8 @@ const sessions =
 test.each<[string, readonly string[], (scene: Scene) => void]>([
   ['a busy client of PostgreSQL', [], sessions(5432, 1, 3_000)],
   ['a pool of connections to Redis', [], sessions(6380, 30, 100)],
-  ['the same at an unknown port', ['dos drop'], sessions(7443, 30, 100)],
-  ['an HTTPS flood from the port of PostgreSQL', ['dos drop'], sessions(443, 1, 3_000, 5432)],
+  ['the same at an unknown port', ['dos rate_limit'], sessions(7443, 30, 100)],
+  ['an HTTPS flood from the port of PostgreSQL', ['dos rate_limit'], sessions(443, 1, 3_000, 5432)],
   ['a flood of handshakes at an MQTT broker', ['dos drop'], sessions(8883, 2_500, 0)],
   ['a flood of logins at PostgreSQL', ['dos rate_limit'], sessions(5432, 600, 3)],
 ])('%s leads to %j', async (_, expected, make) => {
