@@ -3,7 +3,7 @@
  * CAP_NET_RAW. The socket never blocks, so a thread that reads it can always be stopped. An interface may go down, or
  * be removed and made anew, as that of a tunnel is with each connection: the socket waits for it.
  */
-import { closeSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { getSystemErrorName } from 'node:util';
 import koffi from 'koffi';
@@ -80,6 +80,8 @@ const bindings = () => {
   const libc = koffi.load(null);
   return {
     socket: libc.func('int socket(int domain, int type, int protocol)'),
+    // In a worker thread, Node's own close warns of a descriptor that Node has not opened.
+    close: libc.func('int close(int fd)'),
     bind: libc.func('int bind(int fd, const uint8_t *address, uint32_t length)'),
     // Node's own read throws when no frame is waiting, which takes six times as long.
     recv: libc.func('int64_t recv(int fd, _Out_ uint8_t *buffer, size_t length, int flags)'),
@@ -132,7 +134,7 @@ const openOn = (libc: Bindings, name: string, type: number, bufferBytes: number)
   }
   const index = indexOf(libc, fd, name);
   if (index === 0) {
-    closeSync(fd);
+    libc.close(fd);
     throw new Error(`there is no network interface ${name}; there are: ${interfaces()}`);
   }
   // Without CAP_NET_ADMIN the buffer keeps its default size, so a flood causes more drops. They are counted.
@@ -144,7 +146,7 @@ const openOn = (libc: Bindings, name: string, type: number, bufferBytes: number)
   view.setInt32(4, index, true);
   const isBound = (libc.bind(fd, address, SOCKADDR_LL_BYTES) as number) === 0;
   if (!isBound || (libc.getsockname(fd, address, [SOCKADDR_LL_BYTES]) as number) !== 0) {
-    closeSync(fd);
+    libc.close(fd);
     throw new Error(`the network interface ${name} cannot be listened on`);
   }
   return { fd, index, hardware: view.getUint16(8, true) };
@@ -181,17 +183,17 @@ export type Listening = { readonly bufferBytes: number; readonly promiscuous: bo
 const listen = (libc: Bindings, name: string, { bufferBytes, promiscuous }: Listening): Opened => {
   const opened = openOn(libc, name, TYPE.raw, bufferBytes);
   if (promiscuous && opened.hardware === HARDWARE.ethernet && !hearAll(libc, opened)) {
-    closeSync(opened.fd);
+    libc.close(opened.fd);
     throw new Error(
       `the network interface ${name} refuses promiscuous mode: set promiscuous: false`,
     );
   }
   if (!LINK_OF.has(opened.hardware)) {
-    closeSync(opened.fd);
+    libc.close(opened.fd);
     return openOn(libc, name, TYPE.datagram, bufferBytes);
   }
   if (opened.hardware === HARDWARE.loopback && !attach(libc, opened.fd, ONLY_INCOMING)) {
-    closeSync(opened.fd);
+    libc.close(opened.fd);
     throw new Error(`the network interface ${name} cannot be listened on: it takes no filter`);
   }
   return opened;
@@ -217,7 +219,7 @@ export const openPacketSocket = (name: string, listening: Listening): PacketSock
     if (now === 0 || now === boundIndexOf(libc, fd)) return;
     const anew = listen(libc, name, listening);
     droppedBefore += dropsOf(libc, fd);
-    closeSync(fd);
+    libc.close(fd);
     ({ fd, hardware } = anew);
     hasOldFrames = false;
     if ((LINK_OF.get(hardware) ?? RAW_IP) !== link) {
@@ -260,6 +262,6 @@ export const openPacketSocket = (name: string, listening: Listening): PacketSock
       event = undefined;
       return happened;
     },
-    close: () => closeSync(fd),
+    close: () => void libc.close(fd),
   };
 };

@@ -20,22 +20,16 @@ test.skipIf(!canRun)(
     try {
       const words = ['netns', 'exec', name, process.execPath, '--no-warnings', PROGRAM];
       const { stdout } = await promisify(execFile)('ip', words, { cwd: ROOT, timeout: RUN_MS });
-      const { results, log, events, heardAfter, dropped, crowded } = JSON.parse(stdout) as {
-        results: object;
-        log: readonly string[];
-        events: readonly string[];
-        heardAfter: object;
-        dropped: number;
-        crowded: string;
-      };
+      const { results, log, events, heardAfter, dropped, warnings, crowded } = JSON.parse(stdout);
       const all = { loopback: 20, tunnel: 20, upAgain: 20, wire: 20, madeAnew: 20 };
       expect(results).toEqual({ ...all, unasked: 0, mirrored: 20 });
       expect(events, 'of an interface that is removed while frames wait').toEqual(['down', 'back']);
       expect(heardAfter).toEqual({ sameIndex: true, renamed: true });
       expect(dropped, 'before an interface was made anew').toBeGreaterThan(150);
+      expect(warnings, 'when a socket is closed').toEqual([]);
       expect(crowded).toBe('packets of lo cannot be read: EMFILE');
       // That one is back is said with the next second's look, for which the program does not wait.
-      expect(log.filter((line) => line.includes(' is down'))).toEqual([
+      expect(log.filter((line: string) => line.includes(' is down'))).toEqual([
         'tun0 is down: capturing resumes when it is back',
         'wire0 is down: capturing resumes when it is back',
       ]);

@@ -4,7 +4,9 @@
  */
 import { execFileSync } from 'node:child_process';
 import dgram from 'node:dgram';
+import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
+import { Worker } from 'node:worker_threads';
 import koffi from 'koffi';
 import { config, type LiveConfig } from '#actors/telemetry/config.ts';
 import { liveReading } from '#actors/telemetry/live.ts';
@@ -206,6 +208,19 @@ for (const [name, more] of Object.entries({ unasked: { promiscuous: false }, mir
   bridge.close();
 }
 
+// Node warns only in a worker thread, which is where a sensor runs.
+const worker = new Worker(
+  `const warnings = [];
+  process.on('warning', ({ message }) => warnings.push(message));
+  import('${import.meta.resolve('#native/packet-socket.ts')}').then(({ openPacketSocket }) => {
+    openPacketSocket('lo', { bufferBytes: 1 << 20, promiscuous: false }).close();
+    setImmediate(() => require('node:worker_threads').parentPort.postMessage(warnings));
+  });`,
+  { eval: true },
+);
+const [warnings] = await once(worker, 'message');
+await worker.terminate();
+
 const refusalOf = (name: string): string => {
   try {
     openPacketSocket(name, { bufferBytes: 1 << 20, promiscuous: false }).close();
@@ -222,5 +237,5 @@ const setrlimit = koffi.load(null).func('int setrlimit(int resource, const uint6
 const { stdout } = process;
 setrlimit(RLIMIT_NOFILE, [free, free]);
 const crowded = refusalOf('lo');
-stdout.write(JSON.stringify({ results, log, events, heardAfter, dropped, crowded }));
+stdout.write(JSON.stringify({ results, log, events, heardAfter, dropped, warnings, crowded }));
 process.exit(0);
