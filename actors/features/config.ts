@@ -44,6 +44,12 @@ const windows = z.strictObject({
     .max(3_600)
     .default(WINDOW_DEFAULTS.authSessionSecondsMax)
     .describe('Longest duration of a session that can count as a failed login'),
+  repeatsBySize: z
+    .boolean()
+    .default(WINDOW_DEFAULTS.repeatsBySize)
+    .describe(
+      'Whether equal sizes are enough to take requests for repeated ones. More HTTP floods are then dropped, and so are busy WebSockets, lookups and uploads',
+    ),
   floorPackets: z
     .int()
     .min(1)

@@ -51,6 +51,8 @@ export type ChainOptions = {
   readonly ml: boolean;
   /** Another model of the manifest than the deployed one: of those that never saw a class. */
   readonly model?: string | undefined;
+  /** Settings of features. */
+  readonly features?: { readonly [setting: string]: unknown };
   /** Settings of the ensemble. */
   readonly ensemble?: { readonly [setting: string]: unknown };
   /** Where features keeps the relations between hosts for the next chain. Without it they are not kept. */
@@ -151,8 +153,9 @@ const portOf = (belt: Belt, name: string, dataDir?: string): IoPort<never> =>
     dataDir,
   }) as unknown as IoPort<never>;
 
-const openFeatures = async (belt: Belt, { dataDir }: ChainOptions): Promise<void> => {
-  const settings = featuresConfig.parse({});
+const openFeatures = async (belt: Belt, options: ChainOptions): Promise<void> => {
+  const { dataDir } = options;
+  const settings = featuresConfig.parse(options.features ?? {});
   const adapter =
     dataDir === undefined
       ? undefined

@@ -186,7 +186,7 @@ const countParties = (
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);
     if (hasNews) countTurn(windows, beginner, turn, port);
     if (turn.asked || turn.closed) {
-      noteRepeat(beginner.repeats, p, turn);
+      noteRepeat(beginner.repeats, p, turn, windows.settings.repeatsBySize);
       noteAnswerSize(beginner, turn, p.second);
     }
     if (!group) countFailure(windows, view, beginner, turn, peerHash, port, cutOff);

@@ -93,8 +93,11 @@ const noteFetch = ({ fetches }: Repeats, hash: number): void => {
   fetches.newest = hash;
 };
 
+/** Replaces the hash of a fetch if only sizes are compared. */
+const ANY_FETCH = 1;
+
 /** Follows a packet of a conversation that the client has begun. */
-export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
+export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn, isBySize: boolean): void => {
   // A spoofing sender can fake responses through its acknowledgement numbers.
   if (!turn.isProven || !isWeb(turn) || turn.isServiceCall) return;
   age(repeats, p.second);
@@ -103,7 +106,7 @@ export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   if (turn.asked) {
     const isFirstAnswer = turn.readBytes === turn.answerBytes;
     extend(requests, turn.askedBytes, turn.readBytes, isTls && isFirstAnswer);
-    noteFetch(repeats, p.fetchHash);
+    noteFetch(repeats, isBySize ? ANY_FETCH : p.fetchHash);
   }
   if (!turn.closed) return;
   if (endsInRun(requests, turn)) extend(requests, requests.asked, turn.lastAnswerBytes);

@@ -18,6 +18,8 @@ export type WindowSettings = {
   /** The largest payload that the initiator sends in a session that counts as a failed login. */
   readonly authSessionBytesMax: number;
   readonly authSessionSecondsMax: number;
+  /** Whether requests count as repeated by their sizes alone. That gets more floods dropped, and some busy legitimate clients too. */
+  readonly repeatsBySize: boolean;
   /** A window gets a record once it has this many packets (1 s and 10 s) or new flows (any span). */
   readonly floorPackets: number;
   readonly floorFlows: number;
@@ -41,6 +43,7 @@ export const WINDOW_DEFAULTS: WindowSettings = {
   reflectedPayloadBytesMin: 64,
   authSessionBytesMax: 8_192,
   authSessionSecondsMax: 30,
+  repeatsBySize: false,
   floorPackets: 16,
   floorFlows: 6,
   lateMaxS: 10,

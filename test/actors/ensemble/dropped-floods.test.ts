@@ -1,11 +1,12 @@
 /** A rate limit lets connections pass that were completed, so floods over them end only with a drop. Who is dropped, and who never is. */
 import { expect, test } from 'vitest';
 import type { Address } from '#test/lab/packet.ts';
-import { scenarioNamed } from '#test/lab/scenarios.ts';
+import { scenarioNamed, make as staged } from '#test/lab/scenarios.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { type Talk, talk } from '#test/lab/talk.ts';
 import { actionOf } from '../../../bench/detection/evaluation/incidents.ts';
-import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+import { judge } from '../../../bench/detection/evaluation/run.ts';
+import { judgeVariant, stepsTo } from '../../../bench/detection/evaluation/variant.ts';
 
 const [STRANGER, COLLEAGUE] = [address('93.184.7.7'), address('10.9.0.7')];
 const SECRET = '\x17\x03\x03';
@@ -261,4 +262,15 @@ test('a flood that closes its connections unused is dropped without that wait', 
   const { told } = await judgeVariant(scenario, 'development', 1, false);
   const drop = told.find(({ id, payload }) => actionOf(id, payload) === 'drop')!;
   expect(drop.readUs / 1_000 - drop.payload.first_seen_ms).toBeLessThan(2_000);
+});
+
+test.each([
+  ['over TLS', asking(STRANGER, SAME, 500, 0, OVER_TLS)],
+  ['with a changing query', lookingUp((k) => `/objects?${k}`)],
+])('a flood %s is dropped if the operator lets equal sizes count', async (_, make) => {
+  const scenario = { ...scenarioNamed('coffee-break'), make };
+  const steps = stepsTo(scenario, staged(scenario, 'development', 1).packets);
+  const features = { windows: { repeatsBySize: true } };
+  const { incidents } = await judge(steps, { ml: false, features });
+  expect(incidents.map(({ action }) => action)).toContain('drop');
 });
