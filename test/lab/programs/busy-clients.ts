@@ -1,61 +1,11 @@
 /** External clients that make hundreds of exchanges a second over TLS, with services other than the web. */
-import { appendFileSync } from 'node:fs';
-import { makeCertificates } from '#test/kit/servers/certificates.ts';
 import { chore } from './chores.ts';
-import {
-  DOMAIN,
-  mosquitto,
-  PASSWORD,
-  postgres,
-  redis,
-  type Service,
-  USER,
-  write,
-} from './services.ts';
+import { DOMAIN, https, PASSWORD, type Service, USER, write } from './services.ts';
 import { SERVER, type Site } from './site.ts';
+import { keystoreOf, mosquittoTls, postgresTls, redisTls } from './tls-services.ts';
 import { madeUp, type Trial } from './trial.ts';
 
 const WORK_S = 12;
-
-/** The key and the certificate of the server in one file, which belongs to USER because PostgreSQL insists on that. */
-const keystoreOf = async (site: Site): Promise<string> => {
-  const { keystore } = await makeCertificates(site.folder);
-  await site.servers.succeed(['chown', USER, keystore]);
-  return keystore;
-};
-
-/** The same server with more arguments. */
-const withTls = (
-  service: Service,
-  usual: number,
-  more: (keystore: string, port: number) => readonly string[],
-): Service => ({
-  port: usual,
-  programs: [...service.programs, 'openssl'],
-  prepare: async (site, port) => [
-    ...(await service.prepare(site, port)),
-    ...more(await keystoreOf(site), port),
-  ],
-});
-
-const postgresTls = withTls(postgres, 5432, (keystore) => [
-  ...['--ssl=on', `--ssl_cert_file=${keystore}`, `--ssl_key_file=${keystore}`],
-]);
-
-const redisTls = withTls(redis, 6380, (keystore, port) => [
-  ...['--port', '0', '--tls-port', `${port}`, '--tls-auth-clients', 'no'],
-  ...['--tls-cert-file', keystore, '--tls-key-file', keystore],
-]);
-
-const mosquittoTls: Service = {
-  port: 8883,
-  programs: [...mosquitto.programs, 'openssl'],
-  prepare: async (site, port) => {
-    const [words, keystore] = [await mosquitto.prepare(site, port), await keystoreOf(site)];
-    appendFileSync(words.at(-1)!, `certfile ${keystore}\nkeyfile ${keystore}\n`);
-    return words;
-  },
-};
 
 /** It gives one address for every name below DOMAIN. */
 const unbound: Service = {
@@ -116,9 +66,34 @@ const busy = (program: string, client: Client, service: Service): Trial =>
     return () => host.succeed(words);
   });
 
+const POOL_SIZE = 130;
+
+/** An external program opens all connections of its pool at once, and then hardly uses them. */
+const pool = (name: string, service: Service, words: readonly [string, ...string[]]): Trial =>
+  chore(`tls-pool-${name}`, [words[0]], [service], (site) => {
+    write(site, 'query.sql', 'SELECT 1;\n');
+    const host = site.host('outside');
+    return () => host.succeed(words);
+  });
+
+/** A program for Node that sends `request` in each connection, unless it is empty. */
+const nodePool = (name: string, service: Service, request: string): Trial => {
+  const place = `{ host: '${SERVER}', port: ${service.port}, rejectUnauthorized: false }`;
+  const open = `require('node:tls').connect(${place}).resume().write(${JSON.stringify(request)})`;
+  const program = `for (let k = 0; k < ${POOL_SIZE}; k += 1) ${open}; setTimeout(process.exit, ${WORK_S * 1000})`;
+  return pool(name, service, [process.execPath, '-e', program]);
+};
+
 export const BUSY_TRIALS: readonly Trial[] = [
   busy('pgbench', pgbench, postgresTls),
   busy('redis-cli', redisCli, redisTls),
   busy('mosquitto_pub', mosquittoPub, mosquittoTls),
   busy('dnsperf', dnsperf, unbound),
+  pool('postgres', postgresTls, [
+    'pgbench',
+    ...['-n', '-f', 'query.sql', '-c', `${POOL_SIZE}`, '-j', '4', '-R', '2', '-T', `${WORK_S}`],
+    `postgres://${USER}:${PASSWORD}@${SERVER}/postgres?sslmode=require`,
+  ]),
+  nodePool('redis', redisTls, `AUTH ${PASSWORD}\r\n`),
+  nodePool('https', https, ''),
 ];

@@ -205,7 +205,9 @@ export const mariadb: Service = {
   programs: ['mariadbd', 'mariadb-install-db'],
   prepare: async (site, port) => {
     const data = await own(site, 'mariadb');
-    const given = ['--no-defaults', `--user=${USER}`, `--datadir=${data}`];
+    // A server that starts deletes the temporary tables of any other in its folder for them.
+    const folders = [`--datadir=${data}`, `--tmpdir=${await own(site, 'temporary')}`];
+    const given = ['--no-defaults', `--user=${USER}`, ...folders];
     await site.servers.succeed(['mariadb-install-db', ...given, '--skip-test-db']);
     const first = settings(site, 'user.sql', `CREATE USER ${USER} IDENTIFIED BY '${PASSWORD}';`);
     const place = [`--bind-address=${SERVER}`, `--port=${port}`, `--socket=${data}/socket`];

@@ -17,12 +17,14 @@ import { PATIENT_TRIALS } from './patient-clients.ts';
 import { RECORDER_PROGRAMS, record } from './recorder.ts';
 import { SHARED_TRIALS } from './shared-addresses.ts';
 import { newSite } from './site.ts';
+import { TLS_LOGIN_TRIALS } from './tls-logins.ts';
 import type { Trial } from './trial.ts';
 import { TUNNEL_TRIALS } from './tunnels.ts';
 import { UPKEEP_TRIALS } from './upkeep.ts';
 
 export const TRIALS: readonly Trial[] = [
   ...LOGIN_TRIALS,
+  ...TLS_LOGIN_TRIALS,
   ...ATTACK_TRIALS,
   ...FORGED_TRIALS,
   ...TOOL_TRIALS,
