@@ -31,6 +31,8 @@ export const CONTEXT = {
   reused: 0x800,
   /** The initiator kept the responder waiting: it left a request unfinished, added to it after a pause, or closed its window. */
   stalled: 0x1000,
+  /** The responder closed the connection first, and the initiator had sent nothing since the last response. */
+  dismissed: 0x2000,
 } as const;
 
 export const hasPresumedFlags = (flows: DataView, row: number): boolean =>

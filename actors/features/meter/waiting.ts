@@ -82,7 +82,16 @@ const heedWindow = (slab: Float64Array, base: number, bytes: number, pauseUs: nu
   }
 };
 
-/** Follows a segment that the flow has counted already, and that came `pauseUs` after the one before. */
+const ENDING = TCP_FLAG.fin | TCP_FLAG.rst;
+
+/** A server that closes after a client's last message, such as the QUIT of MySQL, has only been told to. */
+const heedEnd = (slab: Float64Array, base: number): void => {
+  const isFirst = slab[base + S.fin] === 0 && slab[base + S.rst] === 0;
+  if (!isFirst || (slab[base + S.request]! & REQUEST.pending) !== 0) return;
+  slab[base + S.context] = slab[base + S.context]! | CONTEXT.dismissed;
+};
+
+/** Follows a segment that the flow has counted already, except for its flags, and that came `pauseUs` after the one before. */
 export const heedSegment = (
   slab: Float64Array,
   base: number,
@@ -97,6 +106,7 @@ export const heedSegment = (
   else if (forward && view.getUint8(at + P.tcpFlags) === TCP_FLAG.ack) {
     heedWindow(slab, base, view.getUint16(at + P.windowBytes, true), pauseUs);
   }
+  if (!forward && (view.getUint8(at + P.tcpFlags) & ENDING) !== 0) heedEnd(slab, base);
 };
 
 /** The CONTEXT bits of a finished flow. If its SYN is missing, the first request may have been seen only in part. */

@@ -216,8 +216,11 @@ const measureRequest = ({ turn, words }: Connections, at: number, p: Segment): v
   words[at + E.firstEnd] = (end << HALF_BITS) | (word & LOW_HALF);
 };
 
-/** Enough for a TLS handshake and a login. These turns count on every port, because a flood of them costs any server dearly. */
-const OPENING_TURNS = 8;
+/**
+ * Enough for a TLS handshake and the start of a login. These turns count on every port, because a flood of them costs any server
+ * dearly. The further turns of a long login would make a flood of a pool that fills.
+ */
+const OPENING_TURNS = 4;
 
 /** TLS hides the protocol, so only the port tells the queries to a database from web requests. */
 const countServiceTurn = ({ turn, words }: Connections, at: number, p: Segment): void => {

@@ -36,7 +36,7 @@ export type Turn = {
   isOvertaken: boolean;
   /** The packet begins a request: it is the initiator's first payload, or its first after a response. */
   asked: boolean;
-  /** Qualifies `asked`: it follows the handshake and the login of a TLS session with a service other than the web. */
+  /** Qualifies `asked`: it follows the opening turns of a TLS session with a service other than the web. */
   isServiceCall: boolean;
   /** The size of the response that preceded this request. */
   readBytes: number;

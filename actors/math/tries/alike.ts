@@ -5,6 +5,7 @@
  */
 
 import { CLUE } from '#proto/clues.ts';
+import { CONTEXT } from '#proto/context.ts';
 import { isWithin } from '../habits/clock.ts';
 import { type Contact, has } from '../habits/contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
@@ -20,7 +21,12 @@ type Series = {
   upBytes: number;
   /** The distinct sizes that the client sent, at most LENGTHS_MIN of them. */
   readonly lengths: number[];
+  /** The numbers of matching sessions that were slow, and that the server ended. */
   slow: number;
+  dismissed: number;
+  /** The size that the client sent last, and how often that has changed. */
+  lastUpBytes: number;
+  changes: number;
   /** The total duration of the matching sessions, s. */
   busyS: number;
   /** The mean interval between session starts, and its mean deviation, s. */
@@ -62,6 +68,22 @@ const REFUSED_AFTER_S = 1.8;
 /** A guesser is connected for much of the time, while devices and shops connect only when they have something to report. */
 const BUSY_SHARE_MIN = 0.25;
 
+/**
+ * MQTT, MySQL, PostgreSQL and PgBouncer. They confirm every write with the same few bytes, so valid sessions are alike too. But they
+ * close the connection when they refuse a login. Logs do not show who closed it.
+ */
+const DISMISSING: ReadonlySet<number> = new Set([1883, 8883, 3306, 5432, 6432]);
+const showsDismissals = ({ toPort, context }: Contact): boolean =>
+  DISMISSING.has(toPort) && (context & CONTEXT.logged) === 0;
+/** A nearby client that has read the refusal is often quicker to close than the server. */
+const DISMISSED_SHARE_MIN = 0.25;
+/** Dismissals are evidence of their own, so there is room for two session tickets that each vary by a cipher block. */
+const DISMISSED_DOWN_DIFFERS_MAX = 40;
+
+/** Mail programs keep retrying an outdated password, which gives every session one size. Retransmissions change that of a few. */
+const MAILBOXES: ReadonlySet<number> = new Set([...MAIL, 110, 143]);
+const CHANGES_SHARE_MIN = 0.25;
+
 /** A health check is periodic and waits between sessions, while a guesser tries the next password at once. */
 const CLOCK_GAP_MIN_S = 0.9;
 const CLOCK_SPREAD_MAX = 0.12;
@@ -70,31 +92,37 @@ const isByClock = ({ gapS, spreadS, lastingS }: Series): boolean =>
 
 const begin = ({ beganS, upBytes, downBytes }: Contact): Series => ({
   ...{ sinceS: beganS, lastS: beganS, alike: 0, others: 0, downBytes, upBytes },
-  ...{ lengths: [], slow: 0, busyS: 0, gapS: 0, spreadS: 0, lastingS: 0 },
+  ...{ lengths: [], slow: 0, dismissed: 0, lastUpBytes: upBytes, changes: 0 },
+  ...{ busyS: 0, gapS: 0, spreadS: 0, lastingS: 0 },
 });
 
 const GAP_WEIGHT = 0.1;
 
-const add = (series: Series, { beganS, endedS, upBytes, downBytes }: Contact): void => {
+const add = (series: Series, contact: Contact): void => {
+  const { beganS, endedS, upBytes, downBytes, context } = contact;
   const gapS = Math.abs(beganS - series.lastS);
   series.lastS = beganS;
   series.spreadS += GAP_WEIGHT * (Math.abs(gapS - series.gapS) - series.spreadS);
   series.gapS += GAP_WEIGHT * (gapS - series.gapS);
   series.lastingS += GAP_WEIGHT * (endedS - beganS - series.lastingS);
+  const downDiffersMax = showsDismissals(contact) ? DISMISSED_DOWN_DIFFERS_MAX : DOWN_DIFFERS_MAX;
   const isAlike =
-    Math.abs(downBytes - series.downBytes) <= DOWN_DIFFERS_MAX &&
+    Math.abs(downBytes - series.downBytes) <= downDiffersMax &&
     Math.abs(upBytes - series.upBytes) <= UP_DIFFERS_MAX;
   if (!isAlike) {
     series.others += 1;
     // The first session may have been the outlier, so the series restarts when most sessions differ from it.
     if (series.others <= series.alike) return;
     Object.assign(series, { alike: 1, others: 0, downBytes, upBytes, slow: 0, busyS: 0 });
-    series.lengths.length = 0;
+    series.dismissed = series.changes = series.lengths.length = 0;
     return;
   }
   series.alike += 1;
   series.busyS += endedS - beganS;
   if (endedS - beganS >= REFUSED_AFTER_S) series.slow += 1;
+  if ((context & CONTEXT.dismissed) !== 0) series.dismissed += 1;
+  if (upBytes !== series.lastUpBytes) series.changes += 1;
+  series.lastUpBytes = upBytes;
   if (series.lengths.length < LENGTHS_MIN && !series.lengths.includes(upBytes))
     series.lengths.push(upBytes);
 };
@@ -127,7 +155,7 @@ export const repeat = (
   const series = keptAt(kept, key, () => begin(contact));
   if (!isWithin(WITHIN_S, series.sinceS, contact)) Object.assign(series, begin(contact));
   add(series, contact);
-  const { alike, others, lengths, slow, busyS, sinceS } = series;
+  const { alike, others, lengths, slow, dismissed, changes, busyS, sinceS } = series;
   const isUnheard = !isHidden && has(contact, CLUE.unheard);
   const sessionsMin = isLogin ? ALIKE_LOGINS : isUnheard ? ALIKE_UNHEARD : ALIKE_ELSEWHERE;
   if (alike < sessionsMin / 4) return undefined;
@@ -137,5 +165,7 @@ export const repeat = (
   if (!isLogin && lengths.length < LENGTHS_MIN) return undefined;
   if (!isLogin && busyS < BUSY_SHARE_MIN * (contact.endedS - sinceS)) return undefined;
   if ((MAIL.has(toPort) || UPGRADED.has(toPort)) && slow < alike / 2) return undefined;
+  if (showsDismissals(contact) && dismissed < DISMISSED_SHARE_MIN * alike) return undefined;
+  if (!isStranger && MAILBOXES.has(toPort) && changes < CHANGES_SHARE_MIN * alike) return undefined;
   return { sessions: alike, sessionsMin };
 };

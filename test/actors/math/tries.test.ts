@@ -4,6 +4,7 @@ import { config } from '#actors/math/config.ts';
 import { newHabits } from '#actors/math/habits/habits.ts';
 import { judgeTries, newTries } from '#actors/math/tries/tries.ts';
 import { CLUE } from '#proto/clues.ts';
+import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import {
   F,
@@ -103,6 +104,18 @@ test.each<[string, Flow[]]>([
   ['a program with the right password', guesses(200, { from: '10.0.0.9' })],
 ])('no guesses: %s', (_, flows) => {
   expect(judge(flows)).toEqual([]);
+});
+
+test('an internal mail client that repeats one password is not guessing', () => {
+  const from = '10.0.0.9';
+  expect(judge(guesses(40, { from, up: 700 }), [], false, 2)).toEqual([]);
+  expect(judge(guesses(40, { from }), [], false, 2)).toHaveLength(1);
+  expect(judge(guesses(40, { up: 700 }), [], false, 2)).toHaveLength(1);
+});
+
+test('guesses at a database are found in logs, which do not show who closed a connection', () => {
+  expect(judge(guesses(100, { port: 3_306 }))).toEqual([]);
+  expect(judge(guesses(100, { port: 3_306, context: CONTEXT.logged }))).toHaveLength(1);
 });
 
 const PORTS = [21, 22, 23, 25, 53, 80, 110, 111, 135, 139, 143, 443, 445, 993, 995, 3306];
