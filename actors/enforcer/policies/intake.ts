@@ -33,6 +33,7 @@ import {
   desired,
   desiredRules,
   type Entry,
+  inForce,
   isActive,
 } from './registry.ts';
 
@@ -262,9 +263,11 @@ const judgeAll = (
       : verification;
     if (!verdict.ok) batch.refused.push(onArrival(verdict.error, verification));
     else if (verdict.value.kind === 'held') {
+      endDisplaced(state, verdict.value.entry, batch, atMs);
       batch.refused.push(hold(state, verdict.value.entry, verdict.value.why, fx));
       batch.held.push(verdict.value.entry);
     } else if (verdict.value.kind === 'barred') {
+      endDisplaced(state, verdict.value.entry, batch, atMs);
       bar(state, verdict.value, batch, atMs);
     } else if (verdict.value.kind !== 'known') {
       const { id, rule, expiresMs } = verdict.value.entry;
@@ -287,6 +290,16 @@ const judgeAll = (
     }
   }
   return batch;
+};
+
+/** Ends the policy whose id is taken by one that is not enforced. No tick would find it any more, so the backend would keep it. */
+const endDisplaced = (state: State, next: Entry, batch: GrowingBatch, atMs: number): void => {
+  const before = state.registry.entries.get(next.id);
+  if (before === undefined || before.expiresMs === next.expiresMs) return;
+  if (!inForce(before) && !desired(before, atMs)) return;
+  Object.assign(before, { status: 'expired', endedAtMs: atMs });
+  batch.apply.delete(before.id);
+  batch.remove.push(before);
 };
 
 /** Records a refused policy like one that was in force when the same reason arose. */

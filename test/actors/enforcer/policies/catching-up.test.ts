@@ -2,11 +2,12 @@
 import { expect, test } from 'vitest';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
+import type { Batch } from '#actors/enforcer/state.ts';
 import { hostCidr, parseIp } from '#proto/ip.ts';
 import { decodeAck } from '#proto/wire/ack.ts';
 import { chainOf } from '#test/kit/chain/chain.ts';
 import { policyTx } from '#test/kit/chain/messages.ts';
-import type { Agent } from '../../../integration/firewall/agent.ts';
+import { type Agent, agentIn } from '../../../integration/firewall/agent.ts';
 import { agentHome, viewsOf } from '../agents.ts';
 import { committedPolicy, genesis, orderedPolicy, provenBlock, updateOf } from '../policies.ts';
 
@@ -79,6 +80,38 @@ test('a policy that takes the id of one that has just expired is written and ack
   await agent.receive(updateOf(second));
   expect(agent.acks()).toEqual(['applied', 'applied']);
 });
+
+test.each([
+  ['held', { guardrails: { ttl_seconds: 600, approval_required: true } }],
+  ['removed', { target: { ips: ['198.51.100.7'] } }],
+])(
+  'a policy in force leaves the firewall when its id is taken by one that is %s',
+  async (status, rule) => {
+    const chain = chainOf(genesis);
+    const first = provenBlock(chain, policyTx({ guardrails: { ttl_seconds: 2 } }));
+    const timeMs = first.state.expiresMs;
+    const second = provenBlock(chain, policyTx(rule, { counter: 2 }), { timeMs });
+    const ended: string[] = [];
+    const agent = await agentIn({
+      ...{ dataDir: home.path, genesis, keyFile: `${home.path}/agent.pem`, netns: '' },
+      now: () => home.nowMs,
+      settings: { backend: 'noop' },
+      diesBefore: ({ command, argument }) => {
+        if (command === 'enforce') ended.push(...(argument as Batch).remove.map(({ id }) => id));
+        return false;
+      },
+    });
+    const host = { ...NO_HOST, admins: [hostCidr(parseIp('198.51.100.7')!)] };
+    await agent.tell({ kind: 'surveyed', host });
+    await agent.receive(updateOf(first));
+    home.nowMs = timeMs + 100;
+    await agent.receive(updateOf(second));
+    await agent.tell({ kind: 'tick' });
+    await agent.close();
+    expect(ended).toEqual([first.policyId]);
+    expect(await statusOf(await home.begin())).toEqual({ [first.policyId]: status });
+  },
+);
 
 test('the approval of a policy that has expired does not pass to one that takes its id', async () => {
   const chain = chainOf(genesis);
