@@ -27,9 +27,12 @@ const ownAgent = (policy: KnownPolicy): readonly string[] => {
   if (enforcement === null) return [];
   const { status, reason, appliedAtMs, knownPackets } = enforcement;
   const isObserved = status === 'applied' && Object.hasOwn(REASONS, reason);
+  // An agent also lists as removed what it has never enforced, to protect its host or for an allowance.
+  const isRefused = status === 'removed' && appliedAtMs === 0 && policy.status !== 'removed';
+  const usual = isRefused ? 'has refused the policy' : STATUS[status];
   const does = isObserved
     ? 'has only been simulating the policy'
-    : (STATUS[status] ?? `reports the status ${status}`);
+    : (usual ?? `reports the status ${status}`);
   const since = status === 'applied' && appliedAtMs > 0 ? ` since ${moment(appliedAtMs)}` : '';
   const cost =
     knownPackets === 0

@@ -375,3 +375,11 @@ test('a policy is not called taken back while the firewall refuses its removal',
   expect(stateAt('not removed: nft has failed')).toEqual({ text: 'removal failed', tone: 'bad' });
   expect(stateAt('removed').text).toBe('taken back');
 });
+
+test('a policy that the agent has never enforced is called refused, not taken back', () => {
+  const textAt = (appliedAtMs: number) => {
+    const enforcement = { status: 'removed', reason: 'admin-session: 192.0.2.7', appliedAtMs };
+    return policyState({ active: true, status: 'active', enforcement }).text;
+  };
+  expect([textAt(0), textAt(1)]).toEqual(['refused here', 'taken back']);
+});

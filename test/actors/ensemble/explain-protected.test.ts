@@ -1,10 +1,10 @@
-/** `explain` suggests no block that the chain or an agent would refuse. */
+/** `explain` suggests no block that the chain or an agent would refuse, and says when an agent has refused one. */
 import { expect, test } from 'vitest';
 import { type Get, gather } from '#actors/ensemble/explain/asking.ts';
 import { explain } from '#actors/ensemble/explain/explanation.ts';
 import type { KnownAnomaly } from '#actors/ensemble/explain/known.ts';
 import { explanationText } from '#actors/ensemble/explain/text.ts';
-import { AT_MS, anomalyOf, ID, POLICY, policyOf, SOURCE } from './explained-incidents.ts';
+import { AT_MS, anomalyOf, ID, knownOf, POLICY, policyOf, SOURCE } from './explained-incidents.ts';
 
 /** `answers` has the API's other responses, by path without the query. */
 const textOf = async (anomaly: KnownAnomaly, answers: object = {}): Promise<string> => {
@@ -66,3 +66,17 @@ test.each(['never-block', 'allowed', 'low-confidence'])(
     expect(flood.includes(other)).toBe(suppressed !== 'low-confidence');
   },
 );
+
+test('an agent is not said to have removed a policy that it has never enforced', () => {
+  const textAt = (appliedAtMs: number) => {
+    const enforcement = {
+      status: 'removed',
+      reason: 'admin-session',
+      appliedAtMs,
+      knownPackets: 0,
+    };
+    return explanationText(explain(knownOf({ policy: policyOf({ enforcement }) }), undefined));
+  };
+  expect(textAt(0)).toContain('has refused the policy (admin-session)');
+  expect(textAt(AT_MS)).toContain('has removed the policy (admin-session)');
+});

@@ -53,9 +53,15 @@ export const policyStatus = (status: string, backend: string): string =>
     ? 'only watched'
     : status === 'held'
       ? 'waiting for approval'
-      : (POLICY_STATES[status]?.text ?? status);
+      : status === 'removed'
+        ? 'taken back or refused'
+        : (POLICY_STATES[status]?.text ?? status);
 
-type AgentsWord = { readonly status: string; readonly reason: string };
+type AgentsWord = {
+  readonly status: string;
+  readonly reason: string;
+  readonly appliedAtMs?: number;
+};
 
 /** The committee has taken the policy back, but the firewall still has it. */
 export const isStuck = (enforcement: AgentsWord | null): boolean =>
@@ -73,5 +79,8 @@ export const policyState = (policy: {
   if (enforcement === null) return { text: 'agreed', tone: '' };
   const isWatched = enforcement.status === 'applied' && isDry(enforcement.reason);
   if (isWatched) return { text: 'only watched', tone: 'warn' };
+  // An agent also lists as removed what it has never enforced, to protect its host or for an allowance.
+  const isRefused = enforcement.status === 'removed' && enforcement.appliedAtMs === 0;
+  if (isRefused) return { text: 'refused here', tone: 'warn' };
   return POLICY_STATES[enforcement.status] ?? { text: enforcement.status, tone: '' };
 };
