@@ -75,11 +75,13 @@ process.on('disconnect', () => {
   process.exit(0);
 });
 
-process.on('message', (order: RunOrder) => {
+const take = (order: RunOrder): void => {
   void carriedOut(order).then((all) => {
     if (process.connected) process.send!({ id: order.id, all });
   });
-});
+};
 
-// If the parent is already gone, the error is ignored, and `disconnect` ends this process.
-process.send!('started', () => {});
+// Requests wait while this process starts. If the parent has ended meanwhile, they are dropped, and `disconnect` ends this process.
+process.send!('started', (fault: Error | null) => {
+  if (fault === null) process.on('message', take);
+});

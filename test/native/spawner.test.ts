@@ -1,6 +1,7 @@
 /** Programs that a small process of ours starts. */
 import { execFileSync, spawn } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { json } from 'node:stream/consumers';
 import { afterAll, assert, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -134,9 +135,9 @@ describe('of a process of its own', () => {
     const head = `import { runInTurn } from '${module}';
 const run = async (...words) => (await runInTurn([{ words, input: '', ${limits} }]))[0];`;
     writeFileSync(file, `${head}\n${code}\n`);
-    return spawn(process.execPath, ['--no-warnings', file], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
+    const child = spawn(process.execPath, ['--no-warnings', file]);
+    child.stderr.pipe(process.stderr);
+    return child;
   };
 
   test('it does not keep a process that has nothing more to do', async () => {
@@ -163,6 +164,14 @@ process.exit();`,
       { how: 'failed', text: expect.stringMatching(/no process can be started.*EMFILE/) },
       { how: 'ended', code: 0 },
     ]);
+  });
+
+  test('a request is not carried out if the large process has ended before the small one has started', async () => {
+    const file = path.join(folder.path, 'touched');
+    const child = script('early', `void run('touch', '${file}'); process.exit();`);
+    // The small process shares the error output, so that ends only with both.
+    await once(child.stderr, 'end');
+    expect(existsSync(file)).toBe(false);
   });
 
   test('after a kill -9 of the large process nothing of it goes on', async () => {
