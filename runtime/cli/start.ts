@@ -33,7 +33,7 @@ import {
   sessionEnd,
   show,
 } from './session.ts';
-import { onStopSignals } from './stop-signals.ts';
+import { onStopSignals, pendingSignalsHeard } from './stop-signals.ts';
 import { SUMMARIES } from './summaries.ts';
 import { printProblems } from './terminal.ts';
 import { keepTrimming, letThreadsCollect } from './trimming.ts';
@@ -196,7 +196,11 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
       display.say({ level: 'warn', actor: 'runtime', text: formatProblem(warning), fields: {} });
     }
     const genesis = await prepareActors(topology.view, actorsRoot);
-    if (!genesis.ok) return ended(failure(io, genesis.error));
+    if (!genesis.ok) {
+      // Ctrl-C may have caused the failure, by ending a program as it was started.
+      await pendingSignalsHeard();
+      return ended(failure(io, genesis.error));
+    }
     const record = await recordOf(topology.view, actorsRoot);
     letThreadsCollect();
     launched = openNode(topology, genesis.value, (event) => events.next(event), record);

@@ -1,4 +1,5 @@
 /** The first Ctrl-C drains the node, and the second stops it immediately. */
+import { setImmediate } from 'node:timers/promises';
 
 /** The child gets Ctrl-C from both the terminal and the launcher, so signals within this interval count as one press. */
 export const SAME_PRESS_MS = 500;
@@ -33,4 +34,10 @@ export const onStopSignals = (handlers: StopHandlers): (() => void) => {
   return () => {
     for (const signal of signals) process.off(signal, listen);
   };
+};
+
+/** Lets the listeners of signals that have already arrived run. Between two immediates the event loop always reads its signals. */
+export const pendingSignalsHeard = async (): Promise<void> => {
+  await setImmediate();
+  await setImmediate();
 };

@@ -69,6 +69,11 @@ test('a finite source ends the run, however short it is, and warnings of actors 
   expect(done.stderr).toMatch(/"level":"warn".*ticker\.config\.completeAfter: one tick is little/);
 });
 
+test('a Ctrl-C that makes a preparation fail is a stop, not a failure', async () => {
+  const done = await cybermesh(start('tick.yaml', '--set=node.name=interrupted').args);
+  expect(done).toMatchObject({ code: 0, stderr: 'stopped: SIGINT\n' });
+});
+
 test('a run that an actor calls useless ends with its sentence and exit code 1', async () => {
   const done = await cybermesh(start('tick.yaml', '--set=ticker.config.failAfter=1').args);
   expect(done.code).toBe(1);

@@ -17,6 +17,10 @@ export const commands: CliModule['commands'] = {
 
 export const prepare: CliModule['prepare'] = async (topology) => {
   if (topology.node.name === 'refused') return err('will not');
+  if (topology.node.name === 'interrupted') {
+    process.kill(process.pid, 'SIGINT');
+    return err('its program was interrupted too');
+  }
   writeFileSync(path.join(topology.node.dataDir, 'prepared'), topology.node.name);
   return ok({ genesis: { file: topology.genesis.file, sha256: 'ab'.repeat(32) } });
 };
