@@ -22,13 +22,13 @@ const joined = (path: string, steps: readonly PropertyKey[]): string =>
   [path, ...steps.map(String)].filter((step) => step !== '').join('.');
 
 /** The value at a path, with secrets masked. */
-const valueAt = (input: unknown, steps: readonly PropertyKey[]): unknown => {
+const valueAt = ({ input, path }: Context, steps: readonly PropertyKey[]): unknown => {
   let here = input;
   for (const step of steps) {
     if (here === null || typeof here !== 'object') return undefined;
     here = (here as { readonly [key: PropertyKey]: unknown })[step];
   }
-  return redactRefused(here, String(steps.at(-1) ?? ''));
+  return redactRefused(here, String(steps.at(-1) ?? path.split('.').at(-1)));
 };
 
 /** A value as a user wrote it, short enough for one line. */
@@ -59,12 +59,10 @@ export const unknownKey = (key: string, known: readonly string[]): string => {
   return former === undefined ? `unknown key${didYouMean(key, known)}` : `unknown key: ${former}`;
 };
 
-const typeSentence = (
-  issue: Issue & { code: 'invalid_type' },
-  { input, shape }: Context,
-): string => {
+const typeSentence = (issue: Issue & { code: 'invalid_type' }, context: Context): string => {
+  const { input, shape } = context;
   const name = String(issue.path.at(-1) ?? '');
-  const value = valueAt(input, issue.path);
+  const value = valueAt(context, issue.path);
   const about = descriptionAt(shape, issue.path, input);
   const expected = WORDS[issue.expected] ?? issue.expected;
   if (value === undefined) {
@@ -90,7 +88,7 @@ const unionProblems = (issue: Issue & { code: 'invalid_union' }, context: Contex
   if (discriminator !== undefined && issue.errors.length === 0) {
     const steps = issue.path.at(-1) === discriminator ? issue.path : [...issue.path, discriminator];
     const known = constantsAt(context.shape, steps);
-    const value = valueAt(context.input, steps);
+    const value = valueAt(context, steps);
     const message =
       value === undefined
         ? `is required: one of ${known.join(', ')}`
@@ -102,7 +100,7 @@ const unionProblems = (issue: Issue & { code: 'invalid_union' }, context: Contex
     .sort((a, b) => b.depth - a.depth || a.issues.length - b.issues.length)[0];
   if (best === undefined || best.depth === 0) {
     const about = descriptionAt(context.shape, issue.path, context.input);
-    const value = shown(valueAt(context.input, issue.path));
+    const value = shown(valueAt(context, issue.path));
     const known = constantsAt(context.shape, issue.path);
     // Descriptions begin with a capital letter, but are used in mid-sentence here.
     const wanted =
@@ -134,7 +132,7 @@ const problemsOf = (issue: Issue, context: Context): Problem[] => {
     case 'invalid_union':
       return unionProblems(issue, context);
     case 'invalid_value': {
-      const value = valueAt(context.input, issue.path);
+      const value = valueAt(context, issue.path);
       const known = issue.values.map(String);
       const hint = nearOnly(value, known);
       const wanted = `expected ${known.length > 1 ? 'one of ' : ''}${known.join(', ')}`;
@@ -143,7 +141,7 @@ const problemsOf = (issue: Issue, context: Context): Problem[] => {
     default: {
       const about = descriptionAt(context.shape, issue.path, context.input);
       const tail = about === undefined ? '' : ` (${about})`;
-      const got = `, got ${shown(valueAt(context.input, issue.path))}`;
+      const got = `, got ${shown(valueAt(context, issue.path))}`;
       return [at(context, issue.path, `${issue.message}${got}${tail}`)];
     }
   }

@@ -108,13 +108,23 @@ const LIKE_URL = /^[^:]*:(?:\/\/|.*@)/s;
 /** The scheme, and the server too unless an @ shows that it may be a login. */
 const HARMLESS = /^\s*(?:\w+:\/+)?(?:(?!.*@)(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?(?:\/|$))?/is;
 
-/** As `redact`, for a setting that was refused. In a malformed URL the password cannot be found, and a path may hold a token. */
-export const redactRefused = (value: unknown, name: string): unknown => {
-  const isUrl = typeof value === 'string' && (name === 'url' || LIKE_URL.test(value));
-  if (!isUrl || isSecret(name)) return redact(value, name);
+/** A URL, and the maps in whose place people write one. */
+const URL_NAMES: ReadonlySet<string> = new Set(['url', 'webhook', 'database', 'redis']);
+
+const withUrlsCut = (value: unknown, name: string): unknown => {
+  if (Array.isArray(value)) return value.map((one) => withUrlsCut(one, name));
+  if (value !== null && typeof value === 'object') {
+    const entries = Object.entries(value).map(([key, one]) => [key, withUrlsCut(one, key)]);
+    return Object.fromEntries(entries);
+  }
+  if (typeof value !== 'string' || !(URL_NAMES.has(name) || LIKE_URL.test(value))) return value;
   const [start] = HARMLESS.exec(value)!;
   return start === value ? value : `${start}${MASK}`;
 };
+
+/** As `redact`, for a setting that was refused. In a malformed URL the password cannot be found, and a path may hold a token. */
+export const redactRefused = (value: unknown, name: string): unknown =>
+  withUrlsCut(redact(value, name), name);
 
 const BEARER = /\b(bearer|basic)\s+[\w+/=.~-]{8,}/gi;
 const NAMED =

@@ -24,8 +24,16 @@ export const urlFault: Fault = (url) => {
   }
 };
 
+/** `pg` encodes a URL with a bare percent sign in this way, so such a password works. */
+const asPgReads = (url: string): string =>
+  /%[\da-f]?[^\da-f]/i.test(url)
+    ? encodeURI(url.toWellFormed()).replaceAll(/%25(\d\d)/g, '%$1')
+    : url;
+
 export const tableFault: Fault = (url) =>
-  serversOf(url).length > 1 ? 'only database.url may list several hosts' : urlFault(withHost(url));
+  serversOf(url).length > 1
+    ? 'only database.url may list several hosts'
+    : urlFault(withHost(asPgReads(url)));
 
 const databaseFault: Fault = (url) =>
   url === 'embedded' ? undefined : serversOf(url).map(tableFault).find(Boolean);

@@ -33,6 +33,7 @@ test.for([
   ['database', 'postgres://u:hunter2@a:5432,b:99999/x', 'port'],
   ['database', 'postgres://u:hunter2/ x@db/x', 'percent-encode'],
   ['database', 'postgres://u:hunter2%ff@db/x', 'percent-encode'],
+  ['database', 'postgres://u:hunter2%@[::1]/x', 'percent-encode'],
   ['otlp', 'http://collector:99999', 'node.otlp.url: not a valid URL'],
   ['table', 'postgres://u:hunter2@db:99999/x', 'a.config.source.url: not a valid URL'],
   ['table', 'postgres://u:hunter2@a,b/x', 'several hosts'],
@@ -55,6 +56,8 @@ test.for([
   ['database', 'postgres://u@/x?host=/run/postgresql'],
   ['database', 'postgresql://%2Frun%2Fpostgresql/x'],
   ['database', 'postgres://u:a,b c@a:5432,[fd00::1]:5432/my@db'],
+  ['database', 'postgres://u:50%off@a,b/x'],
+  ['table', 'postgres://u:100%@db/x'],
   ['otlp', 'http://otel_collector:4318/prefix/'],
   ['table', 'postgres:///x'],
   ['ingest', 'redis://'],
@@ -86,6 +89,19 @@ test.for([
 test('the token in a URL that stands in the place of a map is not quoted', async () => {
   const { errors } = await said(line('notify', { slack: 'https://hooks/hunter2' }));
   expect(errors).toEqual([expect.stringContaining('got "https://hooks/***"')]);
+});
+
+test.for([
+  line('notify', { webhook: [{ url: 'https://hooks/hunter2' }] }),
+  line('notify', { webhook: ['https://hooks/hunter2'] }),
+  line('notify', { webhook: 'hooks.example/hunter2' }),
+  SETTINGS.webhook(['hooks.example/hunter2'] as never),
+  SETTINGS.database(['postgres://u:hunter2/ x@db'] as never),
+  { database: 'host=db password=hunter2' },
+])('a secret in a value of the wrong form is not quoted: %j', async (settings) => {
+  const { errors } = await said(settings);
+  expect(errors).toEqual([expect.stringContaining('***')]);
+  expect(errors!.join()).not.toContain('hunter2');
 });
 
 test('the password in an option that an error quotes is masked', () => {
