@@ -169,7 +169,8 @@ const countParties = (
   const responderAt = ahead ? p.destinationAt : p.sourceAt;
   const group = isGroup(view, responderAt);
   // Most packets continue a conversation, and skip both of the next two checks.
-  const cutOff = (turn.attempt || turn.answered) && isCutOff(windows.uplinks, p, turn, view);
+  const isOpening = turn.attempt || turn.answered || turn.completed;
+  const cutOff = isOpening && isCutOff(windows.uplinks, p, turn, view);
   if ((p.tcpFlags & TCP_FLAG.syn) !== 0 || turn.withdrawn) {
     countSyn(windows, beginner, target, turn, peerHash, port);
   }

@@ -12,7 +12,7 @@ import { mix, pair } from './sketch.ts';
 import type { Turn } from './turn.ts';
 
 type Uplink = {
-  /** The last second in which an external host answered an internal one. */
+  /** The last second in which an external host answered an internal one, or completed a handshake with a public one. */
   answeredS: number;
   /** Hashes of hosts that have tried since then, up to TRIED_BY_MIN. */
   readonly waiting: Set<number>;
@@ -22,9 +22,11 @@ export type Uplinks = {
   readonly ofPrivate: Uplink;
   /** By `networkAt`. */
   readonly ofPublic: Lru<number, Uplink>;
-  /** Public networks that may be the site's own, each in the slot of its hash. A newcomer replaces the one before it. */
+  /** Public networks that many distant ranges have tried to reach, as they do with the site's servers. */
+  readonly visited: Lru<number, true>;
+  /** Public networks that may belong in either table, each in the slot of its hash. A newcomer replaces the one before it. */
   readonly candidates: Float64Array;
-  /** For each candidate, a bit for the hash of each address range that it has tried to reach. */
+  /** For each candidate, a bit for the hash of each address range at the other end of its conversations. */
   readonly ranges: Int32Array;
 };
 
@@ -41,6 +43,7 @@ const newUplink = (): Uplink => ({ answeredS: 0, waiting: new Set() });
 export const newUplinks = (): Uplinks => ({
   ofPrivate: newUplink(),
   ofPublic: newLru(),
+  visited: newLru(),
   candidates: new Float64Array(CANDIDATES),
   ranges: new Int32Array(CANDIDATES),
 });
@@ -58,23 +61,33 @@ const networkAt = (view: DataView, at: number): number =>
 const rangeBitAt = (view: DataView, at: number): number =>
   1 << (mix((endsInV4At(view, at) ? view.getUint16(at + 12) : view.getUint32(at)) >>> 4) & 31);
 
-/** Notes that a public network tries to reach the address at `to`. Returns whether it has now tried enough ranges to be the site's. */
+/** Notes that a public network talks to the address at `peerAt`. Returns whether it has now met enough ranges to be the site's. */
 const reachesFar = (
   { candidates, ranges }: Uplinks,
   network: number,
   view: DataView,
-  to: number,
+  peerAt: number,
 ): boolean => {
   const slot = pair(network / 2 ** 16, network) & (CANDIDATES - 1);
   const before = candidates[slot] === network ? ranges[slot]! : 0;
   candidates[slot] = network;
-  ranges[slot] = before | rangeBitAt(view, to);
+  ranges[slot] = before | rangeBitAt(view, peerAt);
   return countBits(ranges[slot]) >= RANGE_BITS_MIN;
 };
 
 /** Whether the address at `at` is known to be one of the site's. */
 export const isOwnAt = ({ ofPublic }: Uplinks, view: DataView, at: number): boolean =>
   isPrivateAt(view, at) || holds(ofPublic, networkAt(view, at));
+
+/** Notes a conversation between public addresses. Returns whether its responder's network is visited from everywhere. */
+const isVisited = (uplinks: Uplinks, view: DataView, from: number, to: number): boolean => {
+  const network = networkAt(view, to);
+  // As a responder, a network is a candidate under a negative number, so that its two roles are counted apart.
+  if (!holds(uplinks.visited, network) && !reachesFar(uplinks, -1 - network, view, from))
+    return false;
+  touch(uplinks.visited, network, true, NETWORKS_MAX);
+  return true;
+};
 
 /** The uplink that a conversation passes on its way out, or undefined if it is not known to leave the site. */
 const uplinkOf = (
@@ -83,9 +96,10 @@ const uplinkOf = (
   from: number,
   to: number,
 ): Uplink | undefined => {
-  // A provider has many ranges, so whoever scans them all reaches far too. But these ranges are known as the site's own.
   if (isOwnAt(uplinks, view, to)) return undefined;
   if (isPrivateAt(view, from)) return uplinks.ofPrivate;
+  // A provider has many ranges, so whoever scans them all reaches far too. But these ranges are known as own or as visited.
+  if (isVisited(uplinks, view, from, to)) return undefined;
   const { ofPublic } = uplinks;
   const network = networkAt(view, from);
   const known = peek(ofPublic, network);
@@ -95,20 +109,33 @@ const uplinkOf = (
   return uplink;
 };
 
-/** Follows attempts and first responses. Returns true for an outbound attempt while no host behind its uplink gets any response. */
+const noteWorking = (uplink: Uplink, second: number): void => {
+  uplink.answeredS = second;
+  // Clearing allocates, and nearly always there is nothing to clear.
+  if (uplink.waiting.size > 0) uplink.waiting.clear();
+};
+
+/**
+ * Follows attempts, first responses and completed handshakes. Returns true for an outbound attempt while no host behind its uplink
+ * gets any response.
+ */
 export const isCutOff = (
   uplinks: Uplinks,
   { second, sourceHash, sourceAt, destinationAt }: Segment,
   turn: Turn,
   view: DataView,
 ): boolean => {
-  const uplink = turn.fromInitiator
-    ? uplinkOf(uplinks, view, sourceAt, destinationAt)
-    : uplinkOf(uplinks, view, destinationAt, sourceAt);
+  const from = turn.fromInitiator ? sourceAt : destinationAt;
+  const to = turn.fromInitiator ? destinationAt : sourceAt;
+  if (turn.completed) {
+    // Servers seldom call out, but their visitors show that the uplink works.
+    const inbound = peek(uplinks.ofPublic, networkAt(view, to));
+    if (inbound !== undefined && !isOwnAt(uplinks, view, from)) noteWorking(inbound, second);
+  }
+  const uplink = turn.attempt || turn.answered ? uplinkOf(uplinks, view, from, to) : undefined;
   if (uplink === undefined) return false;
   if (turn.answered) {
-    uplink.answeredS = second;
-    uplink.waiting.clear();
+    noteWorking(uplink, second);
     return false;
   }
   if (uplink.waiting.size < TRIED_BY_MIN) uplink.waiting.add(sourceHash);

@@ -5,7 +5,7 @@ import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { incidentsOf } from '#test/kit/traffic/staged.ts';
 import { type Address, TCP } from '#test/lab/packet.ts';
 import { address, ephemeral, type Scene } from '#test/lab/scene.ts';
-import { ask } from '#test/lab/talk.ts';
+import { ask, talk } from '#test/lab/talk.ts';
 
 type Addresses = (n: number) => Address;
 
@@ -26,6 +26,17 @@ const served = (scene: Scene, client: Addresses, server: Addresses, beforeS = 0)
   for (let k = 0; k < 10 * (beforeS + LASTS_S + 2); k += 1) {
     const atUs = scene.beganUs + k * 100_000 - beforeS * 1e6;
     ask(scene, { client: client(k), server: server(k + 1_000), port: 123, atUs }, 48, 48);
+  }
+};
+
+/** Ten visitors a second complete a handshake. */
+const visited = (scene: Scene, client: Addresses, server: Addresses, beforeS = 0): void => {
+  for (let k = 0; k < 10 * (beforeS + LASTS_S + 2); k += 1) {
+    const atUs = scene.beganUs + k * 100_000 - beforeS * 1e6;
+    const line = talk(scene, { client: client(k), server: server(k), port: 443, atUs });
+    line.open();
+    line.say('client', 300 + k);
+    line.close('client');
   }
 };
 
@@ -55,6 +66,24 @@ describe.each<[string, Addresses, Addresses]>([
   });
 });
 
+test('public servers that scan the Internet have no outage while visitors reach one of them', async () => {
+  const stage = (scene: Scene): void => {
+    visited(scene, farV6, () => ownV6(99));
+    inVain(scene, 4, ownV6, farV6);
+  };
+  expect(await scannersIn(stage)).toBe(4);
+});
+
+test('visitors from within the site say nothing about its uplink', async () => {
+  const own: Addresses = (n) => address(`130.60.1.${n}`);
+  const stage = (scene: Scene): void => {
+    const colleague: Addresses = (k) => address(`${k % 2 === 0 ? '10.1' : '130.60'}.2.${1 + k}`);
+    visited(scene, colleague, () => own(99));
+    inVain(scene, 4, own, farV4);
+  };
+  expect(await scannersIn(stage)).toBe(0);
+});
+
 test('IPv6 may fail while IPv4 works', async () => {
   const stage = (scene: Scene): void => {
     served(scene, () => address('10.1.0.9'), farV4);
@@ -68,11 +97,16 @@ test('external scanners of all networks in a large IPv6 allocation have no outag
   expect(await scannersIn((scene) => inVain(scene, 4, (n) => address(`2610::${n}`), own))).toBe(4);
 });
 
-test('neither have those of a provider with many scattered ranges', async () => {
-  const own: Addresses = (k) => address(`${130 + (k % 20)}.60.${k % 7}.${1 + (k % 250)}`);
+const scattered: Addresses = (k) => address(`${130 + (k % 20)}.60.${k % 7}.${1 + (k % 250)}`);
+const everywhere: Addresses = (k) => farV4(Math.floor(k / 20) * 3);
+
+test.each<[string, (scene: Scene) => void]>([
+  ['clients', (scene) => served(scene, scattered, everywhere, 80)],
+  ['servers', (scene) => visited(scene, everywhere, scattered, 80)],
+])('neither have those of a provider with many scattered ranges of %s', async (_, work) => {
   const stage = (scene: Scene): void => {
-    served(scene, own, (k) => farV4(Math.floor(k / 20) * 3), 80);
-    inVain(scene, 4, (n) => address(`203.0.113.${n}`), own);
+    work(scene);
+    inVain(scene, 4, (n) => address(`203.0.113.${n}`), scattered);
   };
   expect(await scannersIn(stage)).toBe(4);
 });
