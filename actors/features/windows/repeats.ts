@@ -19,7 +19,7 @@ type Run = {
 export type Repeats = {
   readonly requests: Run;
   readonly connections: Run;
-  /** The hash of what the newest request fetched, and a count of the requests that fetched the same as the one before. */
+  /** The hash of what the newest request fetched, and how many more requests fetched the same as the one before than did not. */
   readonly fetches: { newest: number; length: number };
   second: number;
 };
@@ -90,6 +90,8 @@ const endsInRun = ({ asked, answerBytes }: Run, turn: Turn): boolean =>
 const noteFetch = ({ fetches }: Repeats, hash: number): void => {
   if (hash === 0) return;
   if (hash === fetches.newest) fetches.length = Math.min(LENGTH_MAX, fetches.length + 1);
+  // A client that needs two requests for each object, as after a 401, makes progress too.
+  else fetches.length = Math.max(0, fetches.length - 1);
   fetches.newest = hash;
 };
 

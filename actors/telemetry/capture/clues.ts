@@ -72,10 +72,17 @@ const isOpaque = (path: string, head: string): boolean =>
   OPAQUE.test(path) || (OPAQUE_FOLDER.test(path) && head.includes('\r\n\r\n') && !AGENT.test(head));
 
 const RANGE = /\r\nRange:[^\r]{0,80}/i;
+const FETCH = /^(?:GET|HEAD) [^ \r]+/;
 
-/** A hash of what a request fetches. It is 0 for other methods, because their bodies may differ. */
-const fetchHashOf = (method: string | undefined, url: string, head: string): number =>
-  method === 'GET' || method === 'HEAD' ? hashOfLetters(url + (RANGE.exec(head)?.[0] ?? '')) : 0;
+/**
+ * A hash of what a request fetches. It is 0 for other methods, because their bodies may differ, and for long headers that go on in the
+ * next segment, where the range may be.
+ */
+const fetchHashOf = (head: string): number => {
+  const fetch = FETCH.exec(head)?.[0];
+  if (fetch === undefined || (head.length > HEAD_BYTES && !head.includes('\r\n\r\n'))) return 0;
+  return hashOfLetters(fetch + (RANGE.exec(head)?.[0] ?? ''));
+};
 
 const ofRequest = (head: string, out: DataView, base: number): number => {
   const found = REQUEST.exec(head);
@@ -87,7 +94,7 @@ const ofRequest = (head: string, out: DataView, base: number): number => {
   const madeUp = path.split(/[^a-z0-9]+/i).some(isMadeUp);
   // A random-looking path is a different URL with each query, while an ordinary path remains the same page.
   out.setUint32(base + P.domainHead, hashOfLetters(madeUp ? path + query : path), true);
-  out.setUint32(base + P.domainTail, fetchHashOf(method, path + query, head), true);
+  out.setUint32(base + P.domainTail, fetchHashOf(head), true);
   putRequestDoubts(head, isSent, HARMLESS.test(path), out, base);
   return (
     CLUE.asks |

@@ -52,6 +52,18 @@ const lookingUp =
     }
   };
 
+/** Each object is fetched over a connection of its own, and twice, because the first response asks for a password. */
+const challenged = (scene: Scene): void => {
+  for (let k = 0; k < 3_000; k += 1) {
+    const line = opened(scene, STRANGER, k / 1_000, k);
+    line.say('client', 120, `GET /objects/${10_000 + k} HTTP/1.1`);
+    line.say('server', 150, 'HTTP/1.1 401 Unauthorized');
+    line.say('client', 300, `GET /objects/${10_000 + k} HTTP/1.1`);
+    line.say('server', 700, 'HTTP/1.1 200 OK');
+    line.close('client');
+  }
+};
+
 /** 300 connections at once, which are first used after a pause. */
 const pausing =
   (pauseS: number) =>
@@ -220,6 +232,7 @@ test.each<[string, string, (scene: Scene) => void]>([
     'rate_limit',
     asking(STRANGER, SAME, 500, 0, OVER_TLS),
   ],
+  ['lookups of different objects that each take two requests', 'rate_limit', challenged],
   ['lookups of one object', 'drop', lookingUp(() => '/objects?1')],
   [
     'different ranges of one object',

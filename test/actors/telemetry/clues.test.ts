@@ -38,6 +38,26 @@ test.each([
   expect(said(text)).toEqual(clues);
 });
 
+/** The hash of what the first segment of a request fetches. */
+const fetchOf = (request: string): number => {
+  const record = recordsOf(new Uint8Array(PACKET.size));
+  const view = recordsOf(Uint8Array.from(Buffer.from(request.slice(0, 1_448))));
+  putClues(view, 0, view.byteLength, speechAt(view, 0, view.byteLength), record, 0);
+  return PACKET.get.domainTail(record, 0);
+};
+const afterCookie = (bytes: number, range: string): string =>
+  `GET /a HTTP/1.1\r\nCookie: ${'t'.repeat(bytes)}\r\nRange: bytes=${range}\r\n\r\n`;
+
+test('requests fetch different things, however late they differ', () => {
+  const signed = (id: number): string => `GET /a?${'t'.repeat(500)}&id=${id} HTTP/1.1\r\n\r\n`;
+  expect(fetchOf(signed(1))).not.toBe(fetchOf(signed(2)));
+  expect(fetchOf(afterCookie(1_000, '0-4'))).not.toBe(fetchOf(afterCookie(1_000, '5-9')));
+});
+
+test('what a request fetches is unknown if its range may be in the next segment', () => {
+  expect(fetchOf(afterCookie(1_600, '0-4'))).toBe(0);
+});
+
 const DOS = 'MZ\x90\0\x03\0\0\0\x04\0\0\0\xff\xff\0\0\xb8\0';
 
 test('a program is known by how it begins, right behind the headers of an answer as well', () => {
