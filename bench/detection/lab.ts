@@ -8,7 +8,7 @@
  * `--coverage` adds the floods that last or change, and for each flood how much of it the policies apply to.
  * `--busy`: the target is a web server with so many visits a second, of about 30 packets each.
  * `--hosts`: so many other clients are active. Only the first 30 seconds of an attack are judged.
- * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
+ * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, resends-1, resends-3, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
  * `--sampling`: of a router that looks at one packet of so many. `--quirk`: of one that tells each flow twice, has no-flags, zero-flags or first-flags,
  * or is the nat and does not say so; or of two-routers on one path, or on two-ways. `--timeouts`: of one that tells silent flows late: idle-30,

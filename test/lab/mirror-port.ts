@@ -1,6 +1,6 @@
 /** What a sensor hears of a scenario where its mirror port is set up badly, or is too busy. The hosts notice nothing of it. */
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
-import type { Address, LabPacket } from './packet.ts';
+import { type Address, type LabPacket, TCP } from './packet.ts';
 import type { Scenario } from './scenarios.ts';
 import { insideOf, NAT_ADDRESS, recorded, type Scene } from './scene.ts';
 
@@ -23,6 +23,14 @@ const repeating =
       ttl: (packet.ttl ?? 64) - (copy >> 1),
     }));
 
+/** The path is at fault, not the port: TCP sends some of its data again, later than a switch would copy it. */
+const resending =
+  (share: number): Fault =>
+  ({ rng }, packet) => {
+    if (packet.protocol !== TCP || !packet.payload || rng.unit() >= share) return [packet];
+    return [packet, { ...packet, timeUs: packet.timeUs + rng.between(6_000, 20_000) }];
+  };
+
 /** The port is on the far side of the router, which gives all machines one address, and each of their ports another one. */
 const translated: Fault = (scene, packet) => {
   const [isOut, isIn] = [insideOf(scene)(packet.from), insideOf(scene)(packet.to)];
@@ -40,6 +48,8 @@ export const MIRROR_FAULTS = {
   out: (scene, packet) => (insideOf(scene)(packet.from) ? [packet] : []),
   'loses-5': losing(0.05),
   'loses-25': losing(0.25),
+  'resends-1': resending(0.01),
+  'resends-3': resending(0.03),
   'behind-nat': translated,
   twice: repeating(2),
   'four-times': repeating(4),
