@@ -248,7 +248,13 @@ export const FLOW = layoutOf({
   /** Bits of EXCHANGE (exchange.ts), and a hash of the password that was tried; 0 = none. */
   exchange: 'u16',
   loginHash: 'u32',
+  /** TCP payload that the vector counts more than once, up to RESENT_BYTES_MAX. Only packets show it; 0 for other sources. */
+  forwardResentBytes: 'u16',
+  backwardResentBytes: 'u16',
 });
+
+/** Sizes are compared only among sessions smaller than this. The limit keeps an upload from hiding behind one sequence number. */
+export const RESENT_BYTES_MAX = 0xffff;
 
 export const FLOW_MARK = {
   ipv6: 0x01,

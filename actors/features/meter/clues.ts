@@ -87,7 +87,10 @@ const ask = (slab: Float64Array, base: number, clues: number, target: number): n
   return (known & ~harmless) | (isChanging ? changing : 0);
 };
 
-/** Adds a packet to the flow at `base`. The packet has clues, or has payload while the response to a ClientHello is measured. */
+/**
+ * Adds a packet to the flow at `base`. The packet has clues, or has payload while the response to a ClientHello is measured.
+ * `newBytes` is its payload without what was resent.
+ */
 export const heedClues = (
   slab: Float64Array,
   base: number,
@@ -95,11 +98,11 @@ export const heedClues = (
   at: number,
   clues: number,
   forward: boolean,
-  payloadBytes: number,
+  newBytes: number,
 ): void => {
-  if (slab[base + S.helloBytes] !== 0) listen(slab, base, forward, payloadBytes);
+  if (slab[base + S.helloBytes] !== 0 && newBytes > 0) listen(slab, base, forward, newBytes);
   if (clues === 0) return;
-  if ((clues & CLUE.hello) !== 0 && forward) slab[base + S.helloBytes] = 1;
+  if ((clues & CLUE.hello) !== 0 && forward && newBytes > 0) slab[base + S.helloBytes] = 1;
   // A bot is the initiator: it receives commands and sends its own system details. Neither clue counts in the other direction.
   if ((clues === CLUE.commands && forward) || (clues === CLUE.tells && !forward)) return;
   let known = slab[base + S.clues]!;

@@ -37,6 +37,10 @@ export const BULK = placesOf({
 });
 const BULK_SIZE = Object.keys(BULK).length;
 
+/** The sequence numbers that the payload in one direction covers, as offsets from `fwdRange` or `bwdRange` (resent.ts). */
+export const RANGE = placesOf({ start: 1, end: 1 });
+const RANGE_SIZE = Object.keys(RANGE).length;
+
 /**
  * The fields of a row. Lengths are bytes of L4 payload, and times are microseconds. Each cache line that a packet touches costs time,
  * so the fields for all packets come first, then those for one direction, and the rarely used ones last.
@@ -83,6 +87,7 @@ const SIZES = {
   fwdPsh: 1,
   fwdFin: 1,
   fwdUrg: 1,
+  fwdRange: RANGE_SIZE,
   fwdBulk: BULK_SIZE,
 
   bwdLength: STATISTIC,
@@ -93,6 +98,7 @@ const SIZES = {
   bwdPsh: 1,
   bwdFin: 1,
   bwdUrg: 1,
+  bwdRange: RANGE_SIZE,
   bwdBulk: BULK_SIZE,
 
   fin: 1,

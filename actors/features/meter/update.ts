@@ -2,6 +2,7 @@
 import { FLOW_MARK, PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
 import { heedClues, heedPing, heedWords } from './clues.ts';
 import { heedServerName } from './introductions.ts';
+import { heedSequence } from './resent.ts';
 import { BULK, observe, S } from './state.ts';
 import { heedSegment } from './waiting.ts';
 
@@ -240,8 +241,10 @@ export const addPacket = (
   if (protocol === ICMP || protocol === ICMPV6) heedPing(slab, base, view, at, payloadBytes);
   if (protocol !== TCP) return;
   const clues = view.getUint32(at + P.clues, true);
-  if (clues !== 0 || (slab[base + S.helloBytes] !== 0 && length > 0)) {
-    heedClues(slab, base, view, at, clues, forward, length);
+  const sequence = view.getUint32(at + P.tcpSequence, true);
+  const newBytes = length > 0 ? heedSequence(slab, base, sequence, length, forward) : 0;
+  if (clues !== 0 || (slab[base + S.helloBytes] !== 0 && newBytes > 0)) {
+    heedClues(slab, base, view, at, clues, forward, newBytes);
   }
   const bits = view.getUint8(at + P.tcpFlags);
   heedSegment(slab, base, view, at, forward, pauseUs);

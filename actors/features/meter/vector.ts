@@ -1,5 +1,6 @@
 /** Writes a finished flow as its 79 features and its metadata columns. No value is NaN or infinite. */
 import { CLOSE_REASONS, type CloseReason, F, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';
+import { resentOf } from './resent.ts';
 import {
   BULK,
   countOf,
@@ -170,6 +171,8 @@ const columns = (
   FLOW.set.doubts(view, row, slab[b + S.doubts]!);
   FLOW.set.context(view, row, slab[b + S.context]! | pausesOf(slab, b));
   FLOW.set.wakes(view, row, slab[b + S.wakes]!);
+  FLOW.set.forwardResentBytes(view, row, resentOf(slab, b, true));
+  FLOW.set.backwardResentBytes(view, row, resentOf(slab, b, false));
 };
 
 /** Writes the flow in `slot` as row `row` of `vectors` and of `view` (records of FLOW). */

@@ -30,8 +30,8 @@ export type Contact = {
   /** The connection began with this flow. Long connections are split into several flows. */
   readonly isBegun: boolean;
   /**
-   * Payload bytes that the initiator sent and received. Both are NaN if only DNS names were logged, and `downBytes` is NaN if the
-   * responses were not recorded.
+   * Payload bytes that the initiator sent and received, without retransmissions if packets showed them. Both are NaN if only DNS
+   * names were logged, and `downBytes` is NaN if the responses were not recorded.
    */
   readonly upBytes: number;
   readonly downBytes: number;
@@ -135,8 +135,10 @@ export const contactOf = (
   const isUnproved = protocol === TCP && flowHandshake(view, row) !== 'complete';
   if (isUnproved && !isName && !isHalf) return undefined;
   const first = row * FEATURE_COUNT;
-  const upBytes = vectors[first + F.totlen_fwd_pkts] ?? Number.NaN;
-  const heardBytes = vectors[first + F.totlen_bwd_pkts] ?? Number.NaN;
+  const upBytes =
+    (vectors[first + F.totlen_fwd_pkts] ?? Number.NaN) - get.forwardResentBytes(view, row);
+  const heardBytes =
+    (vectors[first + F.totlen_bwd_pkts] ?? Number.NaN) - get.backwardResentBytes(view, row);
   if (!isName && !Number.isFinite(upBytes + heardBytes)) return undefined;
   const downBytes = isHalf ? Number.NaN : heardBytes;
   const beganUs = get.firstUs(view, row);
