@@ -80,7 +80,15 @@ const DISMISSED_SHARE_MIN = 0.25;
 /** Dismissals are evidence of their own, so there is room for two session tickets that each vary by a cipher block. */
 const DISMISSED_DOWN_DIFFERS_MAX = 40;
 
-/** Mail programs keep retrying an outdated password, which gives every session one size. Retransmissions change that of a few. */
+/**
+ * LDAP and Redis. They answer a valid request with as few bytes as a wrong password, and leave it to the client to close the connection.
+ * So over TLS, a program that connects for each request cannot be told from a guesser. Logs are still judged.
+ */
+const TERSE: ReadonlySet<number> = new Set([389, 636, 3268, 3269, 6379, 6380]);
+const isTerse = (contact: Contact): boolean =>
+  TERSE.has(contact.toPort) && has(contact, CLUE.hello) && (contact.context & CONTEXT.logged) === 0;
+
+/** Mail programs keep retrying an outdated password, which gives every session one size. In some logs, retransmissions change that of a few. */
 const MAILBOXES: ReadonlySet<number> = new Set([...MAIL, 110, 143]);
 const CHANGES_SHARE_MIN = 0.25;
 
@@ -150,7 +158,7 @@ export const repeat = (
   const isLogin = LOGINS.has(toPort) || (isHidden && UPGRADED.has(toPort));
   // An unknown protocol from an external client is treated like an encrypted one.
   if (!isLogin && !(isStranger && (isHidden || has(contact, CLUE.unheard)))) return undefined;
-  if (has(contact, CLUE.asks) || !isShort(contact)) return undefined;
+  if (has(contact, CLUE.asks) || !isShort(contact) || isTerse(contact)) return undefined;
   const key = `${source}${target}${toPort}`;
   const series = keptAt(kept, key, () => begin(contact));
   if (!isWithin(WITHIN_S, series.sinceS, contact)) Object.assign(series, begin(contact));

@@ -62,7 +62,8 @@ test.each<[string, readonly string[], (scene: Scene) => void]>([
   ['one write to PostgreSQL in each connection', [], logins(5432, byClient)],
   ['one write to MySQL, which closes when it is told to', [], logins(3306, afterQuit)],
   ['guesses that an MQTT broker refuses', ['brute_force rate_limit'], logins(8883, byServer, 32)],
-  ['guesses at Redis, which stays connected', ['brute_force rate_limit'], logins(6380, byClient)],
+  ['one write to Redis in each connection', [], logins(6380, byClient)],
+  ['guesses at a server that stays connected', ['brute_force rate_limit'], logins(7443, byClient)],
 ])('%s leads to %j', async (_, expected, make) => {
   const views = { oneWay: false, v6: false };
   const scenario = { ...scenarioNamed('coffee-break'), views, make };

@@ -118,6 +118,14 @@ test('guesses at a database are found in logs, which do not show who closed a co
   expect(judge(guesses(100, { port: 3_306, context: CONTEXT.logged }))).toHaveLength(1);
 });
 
+test.each([389, 636, 6_379])(
+  'valid TLS clients on port %i cannot be told from guessers',
+  (port) => {
+    expect(judge(guesses(100, { port }))).toEqual([]);
+    expect(judge(guesses(100, { port, context: CONTEXT.logged }))).toHaveLength(1);
+  },
+);
+
 const PORTS = [21, 22, 23, 25, 53, 80, 110, 111, 135, 139, 143, 443, 445, 993, 995, 3306];
 
 test('a scan that waits a minute between two ports is found within the hour', () => {
