@@ -82,11 +82,11 @@ const DISMISSED_DOWN_DIFFERS_MAX = 40;
 
 /**
  * LDAP and Redis. They answer a valid request with as few bytes as a wrong password, and leave it to the client to close the connection.
- * So over TLS, a program that connects for each request cannot be told from a guesser. Logs are still judged.
+ * So over TLS, a program that connects for each request cannot be told from a guesser.
  */
 const TERSE: ReadonlySet<number> = new Set([389, 636, 3268, 3269, 6379, 6380]);
 const isTerse = (contact: Contact): boolean =>
-  TERSE.has(contact.toPort) && has(contact, CLUE.hello) && (contact.context & CONTEXT.logged) === 0;
+  TERSE.has(contact.toPort) && has(contact, CLUE.hello);
 
 /** Mail programs keep retrying an outdated password, which gives every session one size. In some logs, retransmissions change that of a few. */
 const MAILBOXES: ReadonlySet<number> = new Set([...MAIL, 110, 143]);

@@ -122,7 +122,7 @@ test.each([389, 636, 6_379])(
   'valid TLS clients on port %i cannot be told from guessers',
   (port) => {
     expect(judge(guesses(100, { port }))).toEqual([]);
-    expect(judge(guesses(100, { port, context: CONTEXT.logged }))).toHaveLength(1);
+    expect(judge(guesses(100, { port, context: CONTEXT.logged }))).toEqual([]);
   },
 );
 
