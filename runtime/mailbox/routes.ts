@@ -9,6 +9,7 @@ import { KEEPER } from '../durable/keeping.ts';
 import type { OnFull } from '../spec.ts';
 import { type ActorPlace, type PoolPlace, resolve } from '../system/directory.ts';
 import type { Confirmations } from './confirmations.ts';
+import { checkAddress } from './misuse.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from './router.ts';
 import type { LoadOf } from './work.ts';
 
@@ -76,14 +77,17 @@ export class Pool {
   }
 }
 
+/** Marks an empty entry of the cache. With `undefined`, a message to `undefined` would take the route that was left there. */
+const NOBODY: Address = { name: '', declaration: {} };
+
 export class Routes {
   private readonly byName = new Map<string, Route>();
   private readonly byBranch = new Map<string, Map<string, Route>>();
   private readonly answerRooms = new Map<number, AnswerRoom>();
   /** Caches the last two routes. Most steps send to at most two addresses, so this saves a lookup. */
-  private lastAddress: Address | undefined;
+  private lastAddress = NOBODY;
   private lastRoute: Route | undefined;
-  private olderAddress: Address | undefined;
+  private olderAddress = NOBODY;
   private olderRoute: Route | undefined;
   declare private readonly places: readonly ActorPlace[];
   declare private readonly path: string;
@@ -144,6 +148,7 @@ export class Routes {
   }
 
   private find(address: Address): Route {
+    checkAddress(address);
     const { name, branch } = address;
     if (branch === undefined) return this.byName.get(name) ?? this.add(address, this.byName, name);
     let routes = this.byBranch.get(branch);
@@ -167,8 +172,8 @@ export class Routes {
   renew(): void {
     // Routes are refreshed first, because a held message keeps its route, and later refreshes do not reach an evicted route.
     this.refresh();
-    this.lastAddress = undefined;
-    this.olderAddress = undefined;
+    this.lastAddress = NOBODY;
+    this.olderAddress = NOBODY;
     const isOver = (route: Route): boolean => {
       const { target, pool } = route;
       if (pool !== undefined) return pool.members.some(isOver);

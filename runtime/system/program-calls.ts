@@ -5,6 +5,7 @@ import { err, type Result } from '#proto/result.ts';
 import type { Address, AnswerTo, AskFailure } from '../actor.ts';
 import { type LayoutCopy, openLayoutCopy } from '../mailbox/layout-copy.ts';
 import type { Message } from '../mailbox/message.ts';
+import { checkAddress } from '../mailbox/misuse.ts';
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from '../mailbox/router.ts';
 import { type Found, resolve } from './directory.ts';
@@ -130,6 +131,7 @@ export const programCalls = (population: Population, tells: ProgramTells): Progr
   const choosing: Choosing = { population, loadOf, turns: new WeakMap() };
   let copy: LayoutCopy | undefined;
   const addressed = (to: Address, message: Message) => {
+    checkAddress(to);
     copy ??= openLayoutCopy();
     const checked = copy.message(to, message);
     const { replyTo: _, ...fields } = checked as Message & { readonly replyTo?: unknown };
