@@ -9,7 +9,7 @@ import { KEEPER } from '../durable/keeping.ts';
 import type { OnFull } from '../spec.ts';
 import { type ActorPlace, type PoolPlace, resolve } from '../system/directory.ts';
 import type { Confirmations } from './confirmations.ts';
-import { checkAddress } from './misuse.ts';
+import { checkAddress, type Verbs, verbsOf } from './misuse.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from './router.ts';
 import type { LoadOf } from './work.ts';
 
@@ -18,6 +18,9 @@ export type Route = {
   readonly target: number;
   readonly lane: Lane | undefined;
   readonly protocol: Protocol;
+  readonly verbs: Verbs;
+  /** The kind of the last tell. A tell of the same kind needs no lookup in `verbs`. */
+  told: string;
   readonly onFull: OnFull;
   incarnation: number;
   gone: boolean;
@@ -229,6 +232,8 @@ export class Routes {
       target,
       lane: out === undefined || out.answersOnly ? undefined : out.lane,
       protocol: compile(declaration),
+      verbs: verbsOf(declaration),
+      told: '',
       onFull: out?.onFull ?? 'backpressure',
       incarnation: target < 0 ? 0 : this.register.incarnation(target),
       gone: isGone,

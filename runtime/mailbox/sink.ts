@@ -29,6 +29,7 @@ import type { OutEnvelope } from './envelope.ts';
 import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Message } from './message.ts';
+import { checkVerb } from './misuse.ts';
 import type { OwnMessages } from './own-messages.ts';
 import { PROGRAM } from './program-questions.ts';
 import type { Receipts } from './receipts.ts';
@@ -82,6 +83,10 @@ export class Sink {
 
   tell(to: Address, message: Message): void {
     const route = this.routes.to(to);
+    if (message.kind !== route.told) {
+      checkVerb(route.verbs, to, message.kind, 'tell');
+      route.told = message.kind;
+    }
     if (route.pool === undefined) this.tellOne(route, to, message);
     else {
       const receivers = route.pool.receivers(message);
@@ -93,6 +98,7 @@ export class Sink {
 
   ask(to: Address, message: Message, resume: Message, deadlineMs?: number, key?: string): void {
     const route = this.routes.to(to);
+    checkVerb(route.verbs, to, message.kind, 'ask');
     const { pool } = route;
     const asked = { message, resume, deadlineMs, key };
     if (pool === undefined) return this.mailbox.asking.ask(route, to.name, asked);
@@ -112,6 +118,7 @@ export class Sink {
 
   deliver(to: Address, message: Message, n: number, resume: Message): void {
     const route = this.routes.keeperOf(to) ?? this.routes.to(to);
+    checkVerb(route.verbs, to, message.kind, 'deliver');
     if (route.pool !== undefined && route.pool.place.route !== 'consistent-hash') {
       throw new TypeError(
         `${to.name}: a delivery needs one receiver: a member, or consistent-hash`,

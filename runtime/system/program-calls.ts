@@ -5,7 +5,7 @@ import { err, type Result } from '#proto/result.ts';
 import type { Address, AnswerTo, AskFailure } from '../actor.ts';
 import { type LayoutCopy, openLayoutCopy } from '../mailbox/layout-copy.ts';
 import type { Message } from '../mailbox/message.ts';
-import { checkAddress } from '../mailbox/misuse.ts';
+import { checkAddress, checkVerb, verbsOf } from '../mailbox/misuse.ts';
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from '../mailbox/router.ts';
 import { type Found, resolve } from './directory.ts';
@@ -141,6 +141,7 @@ export const programCalls = (population: Population, tells: ProgramTells): Progr
   return {
     ask: async (to, message, deadlineMs = ASK_MS) => {
       const { fields, receivers } = addressed(to, message);
+      checkVerb(verbsOf(to.declaration), to, message.kind, 'ask');
       if (receivers.length === 0) return err('no-such-actor');
       const asked = receivers.map(async (member): Promise<ProgramOutcome> => {
         const thread = population.thread(member);
@@ -155,6 +156,11 @@ export const programCalls = (population: Population, tells: ProgramTells): Progr
     },
     tell: async (to, message) => {
       const { fields, receivers } = addressed(to, message);
+      const verbs = verbsOf(to.declaration);
+      // A local actor handles a delivery from the program like any tell. Another node would drop it.
+      const isHere = receivers.every(({ place }) => place.at === undefined);
+      if (!isHere || verbs.get(message.kind) !== 'deliver')
+        checkVerb(verbs, to, message.kind, 'tell');
       const told = await Promise.all(receivers.map((member) => tells.tell(member, fields)));
       return told.includes(true);
     },

@@ -50,3 +50,46 @@ test('the result of a start is not an address', async () => {
     'the result of a start is not an address: check its `ok` and use its `value`',
   );
 });
+
+const MISSENT: { readonly [name: string]: readonly [Script, string] } = {
+  'told-job': [
+    ({ fx, to }) => fx.tell(to('host'), { kind: 'job', key: '', n: 1 }),
+    'job of scripted is declared with `delivery`: send it with `deliver`, not with `tell`',
+  ],
+  'told-question': [
+    ({ fx, to }) => {
+      fx.tell(to('host'), { kind: 'note', key: '', n: 1, text: '' });
+      fx.tell(to('host'), { kind: 'who', key: '' });
+    },
+    'send it with `ask`, not with `tell`',
+  ],
+  'asked-job': [
+    ({ fx, to }) => fx.ask(to('host'), { kind: 'job', key: '', n: 1 }, { kind: 'asked' }),
+    'send it with `deliver`, not with `ask`',
+  ],
+  'delivered-note': [
+    ({ fx, to }) =>
+      fx.deliver(to('host'), { kind: 'note', key: '', n: 1, text: '' }, 1, { kind: 'sent' }),
+    'send it with `tell`, not with `deliver`',
+  ],
+};
+
+test.each(Object.entries(MISSENT))(
+  'a message that is sent in another way than declared crashes its sender: %s',
+  async (name, [script, error]) => {
+    await system.start(scripted, lineOf(name));
+    expect(await errorOf(name, script)).toContain(error);
+  },
+);
+
+test('the program is refused a tell of a question, and a question that has no answer', async () => {
+  const told = system.tell(to('host'), { kind: 'who', key: '' } as never);
+  await expect(told).rejects.toThrow('send it with `ask`, not with `tell`');
+  const asked = system.ask(to('host'), note(1) as never);
+  await expect(asked).rejects.toThrow('send it with `tell`, not with `ask`');
+});
+
+test('the program may tell a delivery to a local actor', async () => {
+  await system.tell(to('host'), { kind: 'job', key: '', n: 1 } as never);
+  expect(await counted(system, 'host', 'job', 1)).toBe(1);
+});
