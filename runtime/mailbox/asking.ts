@@ -213,7 +213,9 @@ export class Asking {
    * The deadline of a question that is asked now, in monotonic milliseconds; -1 when the question
    * on whose behalf it is asked has no time left.
    */
-  private dueMs(deadlineMs: number | undefined): number {
+  private dueMs(givenMs: number | undefined): number {
+    // Text, as it comes from the environment, would be appended to the time instead of added.
+    const deadlineMs = typeof givenMs === 'string' ? Number(givenMs) : givenMs;
     if (Number.isNaN(deadlineMs)) return -1;
     const nowMs = monotonicMs();
     const allowance = this.mailbox.deadlines.current();

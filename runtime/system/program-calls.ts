@@ -147,7 +147,7 @@ export const programCalls = (population: Population, tells: ProgramTells): Progr
         const thread = population.thread(member);
         if (thread === undefined) return err('target-restarted');
         tells.update(member); // Earlier tells must reach a new thread first.
-        return call(thread, member.place.index, fields, deadlineMs);
+        return call(thread, member.place.index, fields, Number(deadlineMs));
       });
       const outcome = await firstOf(asked);
       if (!outcome.ok) return outcome;

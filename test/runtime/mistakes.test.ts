@@ -93,3 +93,18 @@ test('the program may tell a delivery to a local actor', async () => {
   await system.tell(to('host'), { kind: 'job', key: '', n: 1 } as never);
   expect(await counted(system, 'host', 'job', 1)).toBe(1);
 });
+
+test('a timeout may be text, as it comes from the environment', async () => {
+  await system.start(scripted, lineOf('patient'));
+  await run(system, 'patient', ({ fx, to }) => {
+    const { out } = fx.mailbox;
+    fx.ask(to('host'), { kind: 'who', key: '' }, { kind: 'asked' }, 600_000);
+    const byNumber = out.deadline;
+    fx.ask(to('host'), { kind: 'who', key: '' }, { kind: 'asked' }, '600000');
+    fx.gauge('is_as_late', Number(out.deadline >= byNumber));
+  });
+  const answer = await system.ask(to('patient'), { kind: 'who', key: '' }, '600000' as never);
+  expect.soft(answer.ok).toBe(true);
+  await who(system, 'patient');
+  expect(numbersOf(system, 'patient')?.gauges.is_as_late).toBe(1);
+});
