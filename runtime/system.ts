@@ -35,7 +35,7 @@ import { openRecord } from './system/record.ts';
 import type { Stopped, System } from './system/running-system.ts';
 import { hurried, STOP_MS, shutDown } from './system/shutdown.ts';
 import { Supervision } from './system/supervision.ts';
-import type { CrashOutcome, StartedLine, ThreadEvent } from './system/thread.ts';
+import type { CrashOutcome, ThreadEvent } from './system/thread.ts';
 import type { End, Thread, ThreadExit } from './system/threads.ts';
 import { SILENT_MS, type Watchdog, watchOver } from './system/watchdog.ts';
 import { widenYoungHeaps } from './thread/heaps.ts';
@@ -105,7 +105,7 @@ class Running {
       notices: async () => this.record.notices(),
       pool: (module: string, task: string, argument: unknown) =>
         this.pool.run(module, task, argument),
-      start: (path: string, of: string, child: StartedLine) => this.children.start(path, of, child),
+      start: (...call: Parameters<Children['start']>) => this.children.start(...call),
       stop: (path: string) => this.children.stop(path),
       seatGuest: (node: string, path: string) => this.guests.seat(node, path),
       dismissGuest: (place: number) => this.guests.dismiss(place),

@@ -5,7 +5,7 @@
 import { err, ok } from '#proto/result.ts';
 import type { Address } from '../actor.ts';
 import type { ChildOptions } from '../child-options.ts';
-import type { StartedLine } from '../system/thread.ts';
+import type { StartedLine, Wanted } from '../system/thread.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { Host } from './host.ts';
@@ -16,6 +16,11 @@ const sendable = <C extends ChildOptions>(child: C): C =>
   'children' in child
     ? { ...child, children: child.children.map(sendable) }
     : { ...child, module: child.module && String(child.module) };
+
+export const wantedOf = ({ name, declaration }: Address): Wanted => ({
+  name,
+  kinds: Object.keys(declaration ?? {}),
+});
 
 export class Starting {
   /** The number of starts still in progress. */
@@ -33,10 +38,11 @@ export class Starting {
   start(of: Address, child: StartedLine, resume: Message): void {
     const { mailbox, host } = this;
     const line = sendable(child);
+    const wanted = wantedOf(of);
     const trace = mailbox.out.trace();
     this.pending++;
     this.afterStep(async () => {
-      const started = await host.tree.start(mailbox.path, of.name, line).catch((error: Error) => {
+      const started = await host.tree.start(mailbox.path, wanted, line).catch((error: Error) => {
         return { ...err('failed' as const), reason: error.message };
       });
       this.pending--;

@@ -11,6 +11,7 @@ import { err, ok } from '#proto/result.ts';
 import type { Address, Started } from '../actor.ts';
 import { KEEPER } from '../durable/keeping.ts';
 import { withOwnMailboxes } from '../durable/lines.ts';
+import { wantedOf } from '../mailbox/starting.ts';
 import { type ChildSpec, SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
 import { Refusal } from './census.ts';
 import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
@@ -20,7 +21,7 @@ import { drainOne } from './shutdown.ts';
 import { closedAfterCrash } from './stopping.ts';
 import type { Supervision } from './supervision.ts';
 import { groupAt } from './supervision-tree.ts';
-import type { StartedAt, StartedLine } from './thread.ts';
+import type { StartedAt, StartedLine, Wanted } from './thread.ts';
 import { Vacancies } from './vacancies.ts';
 
 type Surroundings = {
@@ -70,12 +71,12 @@ export class Children {
 
   /** Implements `system.start`: the same as `fx.start`, with the result as a promise. */
   async startFor<D extends Declaration>(of: Address<D>, child: StartedLine): Promise<Started<D>> {
-    const started = await this.start('', of.name, child);
+    const started = await this.start('', wantedOf(of), child);
     return started.ok ? ok({ ...of, branch: started.value }) : started;
   }
 
-  /** `from` is the path of the calling actor, or '' for the program. `of` names the actor whose address is wanted. */
-  async start(from: string, of: string, child: StartedLine): Promise<StartedAt> {
+  /** `from` is the path of the calling actor, or '' for the program. */
+  async start(from: string, of: Wanted, child: StartedLine): Promise<StartedAt> {
     const { under = parentOf(from) } = child;
     const path = joinPath(under, child.name);
     const before = this.lineAt(path);
@@ -139,12 +140,12 @@ export class Children {
   /** Adds the child to the tree once its name is free, and loads its modules. */
   private async load(
     line: Line,
-    of: string,
+    of: Wanted,
     { under, ...given }: StartedLine & { readonly under: string },
     predecessor: Promise<void> | undefined,
   ): Promise<{ readonly begun: Promise<void> }> {
     const { childOf, checkHere, checkPhases } = await import('../child-spec.ts');
-    const named = 'children' in given ? given : { ...given, actor: given.actor ?? of };
+    const named = 'children' in given ? given : { ...given, actor: given.actor ?? of.name };
     const spec = childOf(named, under);
     checkHere(spec);
     checkPhases(spec, this.spec.shutdown ?? SHUTDOWN_PHASES);
@@ -155,12 +156,22 @@ export class Children {
     line.members = this.population.census.admit(under, this.kept(spec, under));
     const begun = this.supervision.add(line.members);
     begun.catch(() => {}); // If the loading fails as well, the loading error is reported.
-    if (!line.members.some((m) => m.place.actor === of)) {
-      throw new TypeError(`${line.path} has no ${of}`);
-    }
+    const addressed = line.members.filter((m) => m.place.actor === of.name);
+    if (addressed.length === 0) throw new TypeError(`${line.path} has no ${of.name}`);
     await this.population.welcome(line.members, () => this.checkWanted(line), line.stopped.promise);
     this.checkWanted(line);
+    this.checkModule(line, of, addressed);
     return { begun };
+  }
+
+  /** Messages travel by their position in the declaration, so another actor's module would read them as messages of its own. */
+  private checkModule({ path }: Line, { name, kinds }: Wanted, addressed: readonly Member[]): void {
+    const knows = ({ place }: Member): boolean =>
+      kinds.some((kind) => kind in this.population.protocols.get(place.index)!);
+    if (kinds.length === 0 || addressed.some(knows)) return;
+    throw new TypeError(
+      `${path} accepts none of the messages of ${name}: is its \`module\` the right one?`,
+    );
   }
 
   private checkWanted({ path, ending }: Line): void {

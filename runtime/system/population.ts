@@ -65,7 +65,7 @@ export class Population {
   private readonly byThread = new Map<number, Thread>();
   private readonly spares: Spares;
   readonly links: Links;
-  private readonly protocols = new Map<number, Declaration>();
+  readonly protocols = new Map<number, Declaration>();
   private isClosed = false;
 
   constructor(spec: SystemSpec, main: MainControl, on: PopulationListener) {

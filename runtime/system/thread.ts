@@ -217,14 +217,16 @@ export type Remote<T> = {
     : never;
 };
 
+/** The name and the kinds of messages of the actor whose address a start returns. */
+export type Wanted = { readonly name: string; readonly kinds: readonly string[] };
 /** A child as passed to `fx.start`. On success, `StartedAt` holds the child's full path. */
 export type StartedLine = ChildOptions & { readonly under?: string };
 export type StartedAt = Ok<string> | (Err<StartFailure> & { readonly reason: string });
 
 /** What a thread calls on the main thread. */
 export type MainControl = SystemView & {
-  /** `path` is the path of the calling actor. `of` names the actor whose address is wanted. */
-  start(path: string, of: string, child: StartedLine): Promise<StartedAt>;
+  /** `path` is the path of the calling actor. */
+  start(path: string, of: Wanted, child: StartedLine): Promise<StartedAt>;
   /** Stops the child at this path. */
   stop(path: string): Promise<void>;
   /** A place for the actor that another node has started at this path, or why there is none (guests.ts). */

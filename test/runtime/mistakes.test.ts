@@ -1,6 +1,6 @@
 /** Mistakes that only the compiler would otherwise catch are named to the sender, and harm no other actor. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
+import { address, type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Script, scripted } from './fixtures/scripted.ts';
@@ -107,4 +107,21 @@ test('a timeout may be text, as it comes from the environment', async () => {
   expect.soft(answer.ok).toBe(true);
   await who(system, 'patient');
   expect(numbersOf(system, 'patient')?.gauges.is_as_late).toBe(1);
+});
+
+test('a start fails if the module is that of another actor than the address', async () => {
+  const other = address('other', { go: {} });
+  expect(await system.start(other, { ...lineOf('mixed-up'), actor: 'other' })).toMatchObject({
+    error: 'failed',
+    reason: 'mixed-up accepts none of the messages of other: is its `module` the right one?',
+  });
+  const line = JSON.stringify(scriptedLine('mixed-up', { thread: 'host', actor: 'other' }));
+  const code = `({ fx, state }) => {
+    state.answered = () => fx.emit('answered', 1);
+    fx.start(${JSON.stringify(other)}, ${line}, { kind: 'begun' });
+  }`;
+  await system.tell(to('host'), { kind: 'run', key: '', code });
+  await counted(system, 'host', 'answered', 1);
+  await who(system, 'host');
+  expect(numbersOf(system, 'host')?.counters.begun).toBeUndefined();
 });
