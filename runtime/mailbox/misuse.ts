@@ -24,8 +24,8 @@ export const verbsOf = oncePer(
 );
 
 /**
- * Throws a TypeError if the message is declared for another verb. Its receiver would misread the header, where a deadline and a
- * delivery's number share one field. An unknown kind is refused when the message is written.
+ * Throws a TypeError if the message is declared for another verb. Call it only where such a message would be lost, because programs
+ * rely on the other cases. An unknown kind is refused when the message is written.
  */
 export const checkVerb = (verbs: Verbs, { name }: Address, kind: string, used: Verb): void => {
   const verb = verbs.get(kind) ?? used;

@@ -3,6 +3,7 @@
  * into lanes. There is one object for each actor, reused for every step.
  */
 
+import { monotonicMs } from '#native/clock.ts';
 import type { Protocol } from '#native/lanes/layout.ts';
 import { err } from '#proto/result.ts';
 import type {
@@ -98,7 +99,9 @@ export class Sink {
 
   ask(to: Address, message: Message, resume: Message, deadlineMs?: number, key?: string): void {
     const route = this.routes.to(to);
-    checkVerb(route.verbs, to, message.kind, 'ask');
+    // A plain message is handled, although it cannot be answered.
+    if (route.verbs.get(message.kind) === 'deliver')
+      checkVerb(route.verbs, to, message.kind, 'ask');
     const { pool } = route;
     const asked = { message, resume, deadlineMs, key };
     if (pool === undefined) return this.mailbox.asking.ask(route, to.name, asked);
@@ -117,8 +120,11 @@ export class Sink {
   }
 
   deliver(to: Address, message: Message, n: number, resume: Message): void {
-    const route = this.routes.keeperOf(to) ?? this.routes.to(to);
-    checkVerb(route.verbs, to, message.kind, 'deliver');
+    const keeper = this.routes.keeperOf(to);
+    const route = keeper ?? this.routes.to(to);
+    // A keeper stores only deliveries. Other actors also handle a plain message, and read the number of a question as its deadline.
+    const isExpired = route.verbs.get(message.kind) === 'ask' && n < monotonicMs();
+    if (keeper !== undefined || isExpired) checkVerb(route.verbs, to, message.kind, 'deliver');
     if (route.pool !== undefined && route.pool.place.route !== 'consistent-hash') {
       throw new TypeError(
         `${to.name}: a delivery needs one receiver: a member, or consistent-hash`,

@@ -5,7 +5,7 @@ import { err, type Result } from '#proto/result.ts';
 import type { Address, AnswerTo, AskFailure } from '../actor.ts';
 import { type LayoutCopy, openLayoutCopy } from '../mailbox/layout-copy.ts';
 import type { Message } from '../mailbox/message.ts';
-import { checkAddress, checkVerb, verbsOf } from '../mailbox/misuse.ts';
+import { checkAddress, checkVerb, type Verb, verbsOf } from '../mailbox/misuse.ts';
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from '../mailbox/router.ts';
 import { type Found, resolve } from './directory.ts';
@@ -130,18 +130,21 @@ export const programCalls = (population: Population, tells: ProgramTells): Progr
   };
   const choosing: Choosing = { population, loadOf, turns: new WeakMap() };
   let copy: LayoutCopy | undefined;
-  const addressed = (to: Address, message: Message) => {
+  const addressed = (to: Address, message: Message, verb: Verb) => {
     checkAddress(to);
     copy ??= openLayoutCopy();
     const checked = copy.message(to, message);
     const { replyTo: _, ...fields } = checked as Message & { readonly replyTo?: unknown };
     const found = resolve(population.census.places, '', to.name, to.branch);
-    return { fields, receivers: receiversOf(found, message, choosing) };
+    const receivers = receiversOf(found, message, choosing);
+    // A local actor handles the program's message however it is declared. Another node would drop it or close the connection.
+    const isAway = receivers.length > 0 && receivers.every(({ place }) => place.at !== undefined);
+    if (isAway) checkVerb(verbsOf(to.declaration), to, message.kind, verb);
+    return { fields, receivers };
   };
   return {
     ask: async (to, message, deadlineMs = ASK_MS) => {
-      const { fields, receivers } = addressed(to, message);
-      checkVerb(verbsOf(to.declaration), to, message.kind, 'ask');
+      const { fields, receivers } = addressed(to, message, 'ask');
       if (receivers.length === 0) return err('no-such-actor');
       const asked = receivers.map(async (member): Promise<ProgramOutcome> => {
         const thread = population.thread(member);
@@ -155,12 +158,7 @@ export const programCalls = (population: Population, tells: ProgramTells): Progr
       return { ok: true, value: copy!.answer(to, message.kind, outcome.value) as any };
     },
     tell: async (to, message) => {
-      const { fields, receivers } = addressed(to, message);
-      const verbs = verbsOf(to.declaration);
-      // A local actor handles a delivery from the program like any tell. Another node would drop it.
-      const isHere = receivers.every(({ place }) => place.at === undefined);
-      if (!isHere || verbs.get(message.kind) !== 'deliver')
-        checkVerb(verbs, to, message.kind, 'tell');
+      const { fields, receivers } = addressed(to, message, 'tell');
       const told = await Promise.all(receivers.map((member) => tells.tell(member, fields)));
       return told.includes(true);
     },

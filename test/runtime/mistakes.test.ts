@@ -67,31 +67,53 @@ const MISSENT: { readonly [name: string]: readonly [Script, string] } = {
     ({ fx, to }) => fx.ask(to('host'), { kind: 'job', key: '', n: 1 }, { kind: 'asked' }),
     'send it with `deliver`, not with `ask`',
   ],
-  'delivered-note': [
-    ({ fx, to }) =>
-      fx.deliver(to('host'), { kind: 'note', key: '', n: 1, text: '' }, 1, { kind: 'sent' }),
-    'send it with `tell`, not with `deliver`',
+  'delivered-question': [
+    ({ fx, to }) => fx.deliver(to('host'), { kind: 'who', key: '' }, 1, { kind: 'sent' }),
+    'send it with `ask`, not with `deliver`',
   ],
 };
 
 test.each(Object.entries(MISSENT))(
-  'a message that is sent in another way than declared crashes its sender: %s',
+  'a message that would be lost for the way it is sent crashes its sender: %s',
   async (name, [script, error]) => {
     await system.start(scripted, lineOf(name));
     expect(await errorOf(name, script)).toContain(error);
   },
 );
 
-test('the program is refused a tell of a question, and a question that has no answer', async () => {
-  const told = system.tell(to('host'), { kind: 'who', key: '' } as never);
-  await expect(told).rejects.toThrow('send it with `ask`, not with `tell`');
-  const asked = system.ask(to('host'), note(1) as never);
-  await expect(asked).rejects.toThrow('send it with `tell`, not with `ask`');
+test('an actor may send in another way than declared what is handled all the same', async () => {
+  await system.start(scripted, lineOf('lax'));
+  await system.start(scripted, lineOf('lenient'));
+  const error = await errorOf('lax', ({ fx, to }) => {
+    const plain = { kind: 'note', key: '', n: 1, text: '' };
+    const never = Number.MAX_SAFE_INTEGER;
+    fx.deliver(to('lenient'), { kind: 'newQuestion', key: '' }, never - 1, { kind: 'sent' });
+    fx.deliver(to('lenient'), plain, never, { kind: 'sent' });
+    fx.ask(to('lenient'), plain, { kind: 'asked' });
+  });
+  expect(error).toBeUndefined();
+  expect(await counted(system, 'lenient', 'note', 2)).toBe(2);
 });
 
-test('the program may tell a delivery to a local actor', async () => {
-  await system.tell(to('host'), { kind: 'job', key: '', n: 1 } as never);
-  expect(await counted(system, 'host', 'job', 1)).toBe(1);
+test('the program may send any message to a local actor in either way', async () => {
+  await system.start(scripted, lineOf('local'));
+  await system.tell(to('local'), { kind: 'job', key: '', n: 1 } as never);
+  await system.tell(to('local'), { kind: 'newQuestion', key: '' } as never);
+  const asked = [note(1), { kind: 'newJob', key: '' }].map((message) =>
+    system.ask(to('local'), message as never, Number.POSITIVE_INFINITY),
+  );
+  await Promise.race([...asked, who(system, 'local')]);
+  const handled = { job: 1, newQuestion: 1, note: 1, newJob: 1 };
+  expect(numbersOf(system, 'local')?.counters).toMatchObject(handled);
+});
+
+test('a durable mailbox takes only what is declared as a delivery', async () => {
+  await system.start(scripted, { ...lineOf('ledger'), durable: true });
+  await system.start(scripted, lineOf('clerk'));
+  const error = await errorOf('clerk', ({ fx, to }) =>
+    fx.deliver(to('ledger'), { kind: 'note', key: '', n: 1, text: '' }, 1, { kind: 'sent' }),
+  );
+  expect(error).toContain('send it with `tell`, not with `deliver`');
 });
 
 test('a timeout may be text, as it comes from the environment', async () => {

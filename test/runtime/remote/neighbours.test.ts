@@ -87,6 +87,13 @@ test('the program waits for an actor that is slow, and loses nothing', async () 
   expect(await counted(away, 'slow', 'note', 5_000)).toBe(5_000);
 });
 
+test('the program is refused a message that the other node would take for a breach of the protocol', async () => {
+  const told = home.tell(to('slow'), { kind: 'who', key: '' } as never);
+  await expect(told).rejects.toThrow('send it with `ask`, not with `tell`');
+  const asked = home.ask(to('slow'), note(1) as never);
+  await expect(asked).rejects.toThrow('send it with `tell`, not with `ask`');
+});
+
 test('a tell that crashes its actor is tried again, unless the program of the same node has told it', async () => {
   const fall = () => JSON.parse('');
   /** A note follows from the same sender, so it is handled after the last attempt. */
