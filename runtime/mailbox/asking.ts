@@ -214,8 +214,7 @@ export class Asking {
    * on whose behalf it is asked has no time left.
    */
   private dueMs(givenMs: number | undefined): number {
-    // Text, as it comes from the environment, would be appended to the time instead of added.
-    const deadlineMs = typeof givenMs === 'string' ? Number(givenMs) : givenMs;
+    const deadlineMs = typeof givenMs === 'string' ? msIn(givenMs) : givenMs;
     if (Number.isNaN(deadlineMs)) return -1;
     const nowMs = monotonicMs();
     const allowance = this.mailbox.deadlines.current();
@@ -295,6 +294,10 @@ export class Asking {
     this.mailbox.own({ message, trace, cause: CAUSE.answer, allowance, ...this.ticketFor(key) });
   }
 }
+
+/** Reads a timeout as it comes from the environment. Text that is no number, such as `5s`, sets no limit, so the question is still asked. */
+const msIn = (text: string): number =>
+  Number.isNaN(Number(text)) ? Number.POSITIVE_INFINITY : Number(text);
 
 /** In a group, only the last failure is reported, and only if no member has answered. */
 const lastOf = (group: AskGroup | undefined): boolean =>

@@ -131,6 +131,17 @@ test('a timeout may be text, as it comes from the environment', async () => {
   expect(numbersOf(system, 'patient')?.gauges.is_as_late).toBe(1);
 });
 
+test('a timeout whose text is no number sets no limit', async () => {
+  await system.start(scripted, lineOf('vague'));
+  await run(system, 'vague', ({ fx, to, state }) => {
+    state.answered = () => fx.emit('ended', 1);
+    fx.ask(to('host'), { kind: 'who', key: '' }, { kind: 'asked' }, '5s');
+  });
+  await counted(system, 'vague', 'ended', 1);
+  await who(system, 'vague');
+  expect(numbersOf(system, 'vague')?.counters.asked).toBe(1);
+});
+
 test('a start fails if the module is that of another actor than the address', async () => {
   const other = address('other', { go: {} });
   expect(await system.start(other, { ...lineOf('mixed-up'), actor: 'other' })).toMatchObject({
