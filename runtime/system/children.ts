@@ -55,6 +55,8 @@ export class Children {
   private readonly vacancies: Vacancies;
   /** In start order. If several have the same path, all but the last are ending. */
   private readonly lines = new Set<Line>();
+  /** The names of the addresses that `checkModule` has warned of. */
+  private readonly doubted = new Set<string>();
 
   constructor(
     spec: SystemSpec,
@@ -164,13 +166,17 @@ export class Children {
     return { begun };
   }
 
-  /** Messages travel by their position in the declaration, so another actor's module would read them as messages of its own. */
+  /**
+   * Messages travel by their position in the declaration, so another actor's module would read them as messages of its own. This is
+   * only a warning, because a program may name the same messages differently, or use the address only to watch and stop the child.
+   */
   private checkModule({ path }: Line, { name, kinds }: Wanted, addressed: readonly Member[]): void {
     const knows = ({ place }: Member): boolean =>
       kinds.some((kind) => kind in this.population.protocols.get(place.index)!);
-    if (kinds.length === 0 || addressed.some(knows)) return;
-    throw new TypeError(
-      `${path} accepts none of the messages of ${name}: is its \`module\` the right one?`,
+    if (kinds.length === 0 || addressed.some(knows) || this.doubted.has(name)) return;
+    this.doubted.add(name);
+    this.on.warn(
+      `${path} declares none of the messages of ${name}: is its \`module\` the right one?`,
     );
   }
 

@@ -142,19 +142,13 @@ test('a timeout whose text is no number sets no limit', async () => {
   expect(numbersOf(system, 'vague')?.counters.asked).toBe(1);
 });
 
-test('a start fails if the module is that of another actor than the address', async () => {
+test('a start whose module has none of the messages of the address succeeds, with one warning', async () => {
   const other = address('other', { go: {} });
-  expect(await system.start(other, { ...lineOf('mixed-up'), actor: 'other' })).toMatchObject({
-    error: 'failed',
-    reason: 'mixed-up accepts none of the messages of other: is its `module` the right one?',
-  });
-  const line = JSON.stringify(scriptedLine('mixed-up', { thread: 'host', actor: 'other' }));
-  const code = `({ fx, state }) => {
-    state.answered = () => fx.emit('answered', 1);
-    fx.start(${JSON.stringify(other)}, ${line}, { kind: 'begun' });
-  }`;
-  await system.tell(to('host'), { kind: 'run', key: '', code });
-  await counted(system, 'host', 'answered', 1);
-  await who(system, 'host');
-  expect(numbersOf(system, 'host')?.counters.begun).toBeUndefined();
+  for (const name of ['mixed-up', 'mixed-up-too']) {
+    expect((await system.start(other, { ...lineOf(name), actor: 'other' })).ok).toBe(true);
+  }
+  const said = seen.flatMap((event) => (event.kind === 'log' ? event.text : []));
+  expect(said.filter((text) => text.includes('none of the messages'))).toEqual([
+    'mixed-up declares none of the messages of other: is its `module` the right one?',
+  ]);
 });
