@@ -3,7 +3,6 @@
  * into lanes. There is one object for each actor, reused for every step.
  */
 
-import { monotonicMs } from '#native/clock.ts';
 import type { Protocol } from '#native/lanes/layout.ts';
 import { err } from '#proto/result.ts';
 import type {
@@ -122,9 +121,9 @@ export class Sink {
   deliver(to: Address, message: Message, n: number, resume: Message): void {
     const keeper = this.routes.keeperOf(to);
     const route = keeper ?? this.routes.to(to);
-    // A keeper stores only deliveries. Other actors also handle a plain message, and read the number of a question as its deadline.
-    const isExpired = route.verbs.get(message.kind) === 'ask' && n < monotonicMs();
-    if (keeper !== undefined || isExpired) checkVerb(route.verbs, to, message.kind, 'deliver');
+    // A keeper stores only deliveries. Other actors also handle a plain message, but take the number of a question for its deadline.
+    if (keeper !== undefined || route.verbs.get(message.kind) === 'ask')
+      checkVerb(route.verbs, to, message.kind, 'deliver');
     if (route.pool !== undefined && route.pool.place.route !== 'consistent-hash') {
       throw new TypeError(
         `${to.name}: a delivery needs one receiver: a member, or consistent-hash`,

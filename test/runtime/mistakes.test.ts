@@ -86,9 +86,7 @@ test('an actor may send in another way than declared what is handled all the sam
   await system.start(scripted, lineOf('lenient'));
   const error = await errorOf('lax', ({ fx, to }) => {
     const plain = { kind: 'note', key: '', n: 1, text: '' };
-    const never = Number.MAX_SAFE_INTEGER;
-    fx.deliver(to('lenient'), { kind: 'newQuestion', key: '' }, never - 1, { kind: 'sent' });
-    fx.deliver(to('lenient'), plain, never, { kind: 'sent' });
+    fx.deliver(to('lenient'), plain, 1, { kind: 'sent' });
     fx.ask(to('lenient'), plain, { kind: 'asked' });
   });
   expect(error).toBeUndefined();
