@@ -24,12 +24,23 @@ export const refusalOf = ({ id, ruleHash, anchorHeight, turn }: Entry, why: Cap)
   occasion: `anchor ${anchorHeight} turn ${turn}`,
 });
 
-/** Marks a policy as held instead of enforcing it, and emits a notice that tells the operator what to do. */
-export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
-  entry.status = 'held';
+/** Records a policy that is not enforced, and returns its refusal. */
+const setAside = (state: State, entry: Entry, why: Cap): Refusal => {
   entry.reason = codedReason(why);
   if (state.registry.entries.has(entry.id)) state.activeTotals = undefined;
   state.registry.entries.set(entry.id, entry);
+  return refusalOf(entry, why);
+};
+
+/** Records a refused policy like one that was in force when the same reason arose. */
+export const bar = (state: State, entry: Entry, why: Cap, atMs: number): Refusal => {
+  Object.assign(entry, { status: 'removed', endedAtMs: atMs });
+  return setAside(state, entry, why);
+};
+
+/** Marks a policy as held instead of enforcing it, and emits a notice that tells the operator what to do. */
+export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
+  entry.status = 'held';
   const targets = viewOf(entry).targets.join(', ');
   const way =
     why.code === HOST_UNSEEN
@@ -37,7 +48,7 @@ export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
       : `approve it with decisions approve ${entry.id}`;
   const text = `held: ${entry.rule.action} ${targets} (${why.code}); ${way}`;
   fx.signal({ kind: 'notice', topic: 'policy', text });
-  return refusalOf(entry, why);
+  return setAside(state, entry, why);
 };
 
 /** Returns the policies that are held until a survey of this host succeeds. */

@@ -19,7 +19,7 @@ import { followTrace, onFetched, poll, traceOf } from '#runtime/bus/subscription
 import { type Admission, admissionOf } from '../guardrails/admission.ts';
 import { countLastMinute, recordAdmission } from '../guardrails/admission-history.ts';
 import { admissionCap } from '../guardrails/admission-limits.ts';
-import { heldForHost, hold, refusalOf, release } from '../guardrails/held-policies.ts';
+import { bar, heldForHost, hold, release } from '../guardrails/held-policies.ts';
 import { cutOffPeers } from '../guardrails/protected-addresses.ts';
 import { type Allowance, judge, type Verdict } from '../guardrails/verdict.ts';
 import { type Refusal, verifierOf } from '../proof/verification.ts';
@@ -262,13 +262,12 @@ const judgeAll = (
       ? judge(verification.value, state.agentRules!, situation, atMs)
       : verification;
     if (!verdict.ok) batch.refused.push(onArrival(verdict.error, verification));
-    else if (verdict.value.kind === 'held') {
-      endDisplaced(state, verdict.value.entry, batch, atMs);
-      batch.refused.push(hold(state, verdict.value.entry, verdict.value.why, fx));
-      batch.held.push(verdict.value.entry);
-    } else if (verdict.value.kind === 'barred') {
-      endDisplaced(state, verdict.value.entry, batch, atMs);
-      bar(state, verdict.value, batch, atMs);
+    else if (verdict.value.kind === 'held' || verdict.value.kind === 'barred') {
+      const { kind, entry, why } = verdict.value;
+      endDisplaced(state, entry, batch, atMs);
+      const refusal = kind === 'held' ? hold(state, entry, why, fx) : bar(state, entry, why, atMs);
+      batch.refused.push(refusal);
+      batch.held.push(entry);
     } else if (verdict.value.kind !== 'known') {
       const { id, rule, expiresMs } = verdict.value.entry;
       const before = registry.entries.get(id);
@@ -300,20 +299,6 @@ const endDisplaced = (state: State, next: Entry, batch: GrowingBatch, atMs: numb
   Object.assign(before, { status: 'expired', endedAtMs: atMs });
   batch.apply.delete(before.id);
   batch.remove.push(before);
-};
-
-/** Records a refused policy like one that was in force when the same reason arose. */
-const bar = (
-  state: State,
-  { entry, why }: Extract<Verdict, { kind: 'barred' }>,
-  batch: GrowingBatch,
-  atMs: number,
-): void => {
-  Object.assign(entry, { status: 'removed', reason: codedReason(why), endedAtMs: atMs });
-  if (state.registry.entries.has(entry.id)) state.activeTotals = undefined;
-  state.registry.entries.set(entry.id, entry);
-  batch.held.push(entry);
-  batch.refused.push(refusalOf(entry, why));
 };
 
 /** Records a verdict in the registry and the batch. Returns true if it adds a policy that is to be brought into force. */
