@@ -1,5 +1,5 @@
-import { isIPv6 } from 'node:net';
 import { z } from 'zod';
+import { isHost } from '#native/host-names.ts';
 import { unbracketed } from '#proto/ip.ts';
 import { ROLES } from './accounts/identity.ts';
 import { isLoopback } from './http/loopback.ts';
@@ -105,8 +105,6 @@ const accounts = z.strictObject({
     .describe('Maps the common names of client certificates, signed by `tls.ca`, to roles'),
 });
 export type AccountSettings = z.output<typeof accounts>;
-
-const isHost = (text: string): boolean => isIPv6(text) || !/[:/[\]]/.test(text);
 
 const isOrigin = (text: string): boolean => URL.canParse(text) && new URL(text).origin === text;
 

@@ -176,6 +176,14 @@ export const nodeAt = (tree: Line, document: Located, path: string): Located => 
   return nearest(line.settings, segments.slice(used));
 };
 
+/** Finds the place of each message. */
+export const problemsAt = (
+  messages: readonly CheckMessage[],
+  tree: Line,
+  document: Located,
+): Problem[] =>
+  messages.map(({ path, message }) => ({ at: nodeAt(tree, document, path).at, path, message }));
+
 /** Runs a check that the actors bring (`actors/<actor>/check.ts`), once for each, and finds the places of what it reports. */
 export const checkActors = (
   run: (actor: KnownActor) => readonly CheckMessage[] | undefined,
@@ -183,6 +191,8 @@ export const checkActors = (
   document: Located,
   actors: ReadonlyMap<string, Result<KnownActor, string>>,
 ): Problem[] =>
-  [...actors.values()]
-    .flatMap((known) => (known.ok && run(known.value)) || [])
-    .map(({ path, message }) => ({ at: nodeAt(tree, document, path).at, path, message }));
+  problemsAt(
+    [...actors.values()].flatMap((known) => (known.ok && run(known.value)) || []),
+    tree,
+    document,
+  );

@@ -12,7 +12,7 @@ import { membersOf } from '#runtime/pool-spec.ts';
 import { hostOf } from '#runtime/system/directory.ts';
 import { type ActorOption, settingOfOption } from './actor-option.ts';
 import { ACTORS_ROOT, type KnownActor, loadActor } from './actors.ts';
-import { checkActors, checkLines, checkPhases, nodeAt } from './checks.ts';
+import { checkActors, checkLines, checkPhases, problemsAt } from './checks.ts';
 import { checkDeciders } from './deciders.ts';
 import { get, type Located, locate, parseYaml, plain } from './document.ts';
 import { unknownKey, validate } from './issues.ts';
@@ -223,10 +223,7 @@ export const loadText = async (
   const view = views.length === 1 ? views[0]! : whole;
   const { logLevel, threads } = sections.node;
   const warnings = (): readonly Problem[] => [
-    ...sectionUrlWarnings(sections).map((one) => ({
-      ...one,
-      at: nodeAt(tree, document, one.path).at,
-    })),
+    ...problemsAt(sectionUrlWarnings(sections), tree, document),
     ...checkActors(({ warn }) => warn?.(view, threads), tree, document, actors),
   ];
   const notes = [...actors.values()].flatMap((one) => (one.ok && one.value.note?.(view)) || []);

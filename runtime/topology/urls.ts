@@ -2,7 +2,7 @@
  * Warns of malformed URLs and hosts in settings. They are no errors, because a node must block attacks even without its collector, its
  * database or its notifications, and the line may be that of another node. No text from here quotes a URL.
  */
-import { isIPv6 } from 'node:net';
+import { isHost } from '#native/host-names.ts';
 import { ENCODE, hasStrayAt, serversOf, withHost } from '#native/postgres.ts';
 import { PORT_MAX } from '#proto/ip.ts';
 import { actorsOf, type CheckMessage, type TopologyView } from './view.ts';
@@ -45,9 +45,7 @@ export const redisFault: Fault = (url) => {
 };
 
 export const hostFault: Fault = (host) =>
-  isIPv6(host) || !/[:/[\]]/.test(host)
-    ? undefined
-    : 'expected a name or an address, without a scheme or a port';
+  isHost(host) ? undefined : 'expected a name or an address, without a scheme or a port';
 
 const faultsIn = (settings: unknown, faults: Faults, prefix: string): CheckMessage[] =>
   Object.entries(faults).flatMap(([setting, faultOf]) => {
