@@ -177,8 +177,9 @@ export const repeatsAmong = (
 ): number => {
   if (repeats.second < fromSecond) return 0;
   const { requests, connections, fetches } = repeats;
-  const longest = Math.max(lengthUnlessBlocks(requests), lengthUnlessBlocks(connections));
-  const handshakes = connections.hasHandshake ? lengthUnlessBlocks(connections) : 0;
+  const connectionCount = lengthUnlessBlocks(connections);
+  const longest = Math.max(lengthUnlessBlocks(requests), connectionCount);
+  const handshakes = connections.hasHandshake ? connectionCount : 0;
   const sameCount = Math.max(handshakes, Math.min(longest, fetches.length));
   return Math.floor(Math.min(requestCount, sameCount) / REPEATS_UNIT);
 };

@@ -20,7 +20,7 @@ type Uplink = {
 
 export type Uplinks = {
   readonly ofPrivate: Uplink;
-  /** By `networkAt`. */
+  /** By `prefixAt`. */
   readonly ofPublic: Lru<number, Uplink>;
   /** Public networks that many distant ranges have tried to reach, as they do with the site's servers. */
   readonly visited: Lru<number, true>;
@@ -52,7 +52,7 @@ const endsInV4At = (view: DataView, at: number): boolean =>
   view.getUint32(at) === 0 || isTranslatedAt(view, at);
 
 /** The IPv4 /16 or IPv6 /48 of an address, as a number. */
-const networkAt = (view: DataView, at: number): number =>
+const prefixAt = (view: DataView, at: number): number =>
   endsInV4At(view, at)
     ? view.getUint16(at + 12)
     : view.getUint32(at) * 2 ** 16 + view.getUint16(at + 4);
@@ -77,11 +77,11 @@ const reachesFar = (
 
 /** Whether the address at `at` is known to be one of the site's. */
 export const isOwnAt = ({ ofPublic }: Uplinks, view: DataView, at: number): boolean =>
-  isPrivateAt(view, at) || holds(ofPublic, networkAt(view, at));
+  isPrivateAt(view, at) || holds(ofPublic, prefixAt(view, at));
 
 /** Notes a conversation between public addresses. Returns whether its responder's network is visited from everywhere. */
 const isVisited = (uplinks: Uplinks, view: DataView, from: number, to: number): boolean => {
-  const network = networkAt(view, to);
+  const network = prefixAt(view, to);
   // As a responder, a network is a candidate under a negative number, so that its two roles are counted apart.
   if (!holds(uplinks.visited, network) && !reachesFar(uplinks, -1 - network, view, from))
     return false;
@@ -101,7 +101,7 @@ const uplinkOf = (
   // A provider has many ranges, so whoever scans them all reaches far too. But these ranges are known as own or as visited.
   if (isVisited(uplinks, view, from, to)) return undefined;
   const { ofPublic } = uplinks;
-  const network = networkAt(view, from);
+  const network = prefixAt(view, from);
   const known = peek(ofPublic, network);
   if (known === undefined && !reachesFar(uplinks, network, view, to)) return undefined;
   const uplink = known ?? newUplink();
@@ -129,7 +129,7 @@ export const isCutOff = (
   const to = turn.fromInitiator ? destinationAt : sourceAt;
   if (turn.completed) {
     // Servers seldom call out, but their visitors show that the uplink works.
-    const inbound = peek(uplinks.ofPublic, networkAt(view, to));
+    const inbound = peek(uplinks.ofPublic, prefixAt(view, to));
     if (inbound !== undefined && !isOwnAt(uplinks, view, from)) noteWorking(inbound, second);
   }
   const uplink = turn.attempt || turn.answered ? uplinkOf(uplinks, view, from, to) : undefined;

@@ -293,7 +293,7 @@ const judgeContact = (
     if (logins !== undefined) {
       return [{ subject, threat: 'brute_force', reasons: ofGuesses(logins), about: 'both' }];
     }
-    if (comesIn(home, contact.from, contact.to, nowS))
+    if (staysIn || comesIn(home, contact.from, contact.to, nowS))
       return judgeStranger(habits, contact, subject);
   }
   const host = hostAt(hosts, contact.source, contact.beganS);

@@ -68,11 +68,12 @@ const othersLately = ({ metS }: Home, address: Address, nowS: number): number =>
   peek(metS, networkOf(address))?.filter((atS) => nowS - atS < LATELY_S).length ?? 0;
 
 /**
- * Whether a contact from an address that is not known to be local goes to the monitored network. A quiet public network takes hours to
- * count as local, but soon talks to more others than any of its visitors does. Otherwise its own servers could be limited as C2.
+ * Whether a contact between two addresses that are not known to be local goes to the monitored network. A quiet public network takes
+ * hours to count as local, but soon talks to more others than any of its visitors does. Otherwise its own servers could be
+ * limited as C2.
  */
 export const comesIn = (home: Home, from: Address, to: Address, nowS: number): boolean =>
-  isHome(home, to) || othersLately(home, to, nowS) > 2 * othersLately(home, from, nowS);
+  othersLately(home, to, nowS) > 2 * othersLately(home, from, nowS);
 
 /** Learns from one conversation. `nowS` is watched time. */
 export const acquaint = (home: Home, a: Address, b: Address, nowS: number): void => {

@@ -48,14 +48,12 @@ const POLICY_STATES = lookupTable<Standing>({
 });
 
 /** A status in the summary of an agent. */
-export const policyStatus = (status: string, backend: string): string =>
-  status === 'applied' && backend === 'noop'
-    ? 'only watched'
-    : status === 'held'
-      ? 'waiting for approval'
-      : status === 'removed'
-        ? 'taken back or refused'
-        : (POLICY_STATES[status]?.text ?? status);
+export const policyStatus = (status: string, backend: string): string => {
+  if (status === 'applied' && backend === 'noop') return 'only watched';
+  if (status === 'held') return 'waiting for approval';
+  if (status === 'removed') return 'taken back or refused';
+  return POLICY_STATES[status]?.text ?? status;
+};
 
 type AgentsWord = {
   readonly status: string;
