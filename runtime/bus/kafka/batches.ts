@@ -78,14 +78,19 @@ const contentsOf = async (all: readonly Buffer[], room: Room): Promise<Contents>
 /** The versions of the response that have introduced these fields. kafkajs knows none above 11. */
 const SINCE = { batches: 4, logStart: 5, session: 7, ownThrottle: 8, readReplica: 11 } as const;
 
-const partitionOf = async (from: Decoder, version: number, room: Room) => {
+/** The offset that was asked for in each partition. */
+type Positions = ReadonlyMap<number, number>;
+
+const partitionOf = async (from: Decoder, version: number, room: Room, positions: Positions) => {
   const long = (): string => String(from.readInt64());
   const [partition, errorCode] = [from.readInt32(), from.readInt16()];
   const [highWatermark, lastStableOffset] = [long(), long()];
   if (version >= SINCE.logStart) from.readInt64();
   const abortedTransactions = from.readArray(() => ({ producerId: long(), firstOffset: long() }));
   if (version >= SINCE.readReplica) from.readInt32();
-  const { batches, damaged } = checkedBatches(from.readBytes() ?? Buffer.alloc(0));
+  // A broker reads the end of its log before the records, so the batch that was asked for may be newer than that.
+  const logEnd = Math.max(Number(highWatermark), (positions.get(partition) ?? 0) + 1);
+  const { batches, damaged } = checkedBatches(from.readBytes() ?? Buffer.alloc(0), logEnd);
   const contents = await contentsOf(batches, room);
   return {
     partition,
@@ -98,14 +103,14 @@ const partitionOf = async (from: Decoder, version: number, room: Room) => {
   };
 };
 
-const responseOf = async (bytes: Buffer, version: number) => {
+const responseOf = async (bytes: Buffer, version: number, positions: Positions) => {
   const [from, room] = [new Decoder(bytes), { ...ROOM }];
   const throttleMs = from.readInt32();
   // An error code and an id of the fetch session follow, and the driver opens none.
   if (version >= SINCE.session) from.forward(6);
   const responses = await from.readArrayAsync(async () => ({
     topicName: from.readString(),
-    partitions: await from.readArrayAsync(() => partitionOf(from, version, room)),
+    partitions: await from.readArrayAsync(() => partitionOf(from, version, room, positions)),
   }));
   return { clientSideThrottleTime: version >= SINCE.ownThrottle ? throttleMs : 0, responses };
 };
@@ -118,8 +123,10 @@ Fetch.protocol = ({ version }) => {
   return (asked) => {
     const given = exchange(asked);
     // A user's actor may have its own client on this thread, which needs the fields that are left out here and must skip nothing.
-    if (asked.topics[0]?.partitions[0]?.isOurs !== true) return given;
-    const decode = (bytes: Buffer) => responseOf(bytes, version);
+    const partitions = asked.topics[0]?.partitions ?? [];
+    if (partitions[0]?.isOurs !== true) return given;
+    const positions = new Map(partitions.map((one) => [one.partition, Number(one.fetchOffset)]));
+    const decode = (bytes: Buffer) => responseOf(bytes, version, positions);
     return { ...given, response: { ...given.response, decode } };
   };
 };

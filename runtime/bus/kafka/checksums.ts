@@ -30,6 +30,9 @@ function* batchesIn(bytes: Buffer): Generator<Buffer> {
 
 const offsetOf = (batch: Buffer): number => Number(batch.readBigInt64BE(0));
 
+const isInLog = (batch: Buffer, logEnd: number): boolean =>
+  offsetOf(batch) >= 0 && offsetOf(batch) < logEnd;
+
 /** The header of a damaged batch is believed only if its last offset agrees with its number of records. */
 const claimedEndOf = (batch: Buffer): number | undefined => {
   if (batch.length < HEADER_BYTES) return undefined;
@@ -38,22 +41,23 @@ const claimedEndOf = (batch: Buffer): number | undefined => {
 };
 
 /** In the old formats a compressed message has the offset of its last record, so `next` does not tell where it begins. */
-const endOf = (broken: Buffer, next: Buffer | undefined): number | undefined => {
-  if (next === undefined) return claimedEndOf(broken);
-  return isOldFormat(next) ? offsetOf(broken) + 1 : offsetOf(next);
+const endOf = (broken: Buffer, next: Buffer | undefined, logEnd: number): number | undefined => {
+  if (next !== undefined && !isOldFormat(next)) return offsetOf(next);
+  if (!isInLog(broken, logEnd)) return undefined;
+  return next === undefined ? claimedEndOf(broken) : offsetOf(broken) + 1;
 };
 
 type Checked = Pick<FetchedPartition, 'damaged'> & { readonly batches: readonly Buffer[] };
 
 /** Returns the first run of intact batches, and the damage before it. Later damage is left for the request that begins there. */
-export const checkedBatches = (bytes: Buffer): Checked => {
+export const checkedBatches = (bytes: Buffer, logEnd: number): Checked => {
   const batches: Buffer[] = [];
   let broken: Buffer | undefined;
   for (const batch of batchesIn(bytes)) {
-    if (isIntact(batch)) batches.push(batch);
+    if (isInLog(batch, logEnd) && isIntact(batch)) batches.push(batch);
     else if (batches.length > 0) break;
     else broken ??= batch;
   }
   if (broken === undefined) return { batches };
-  return { batches, damaged: { end: endOf(broken, batches[0]), digest: crc32(broken) } };
+  return { batches, damaged: { end: endOf(broken, batches[0], logEnd), digest: crc32(broken) } };
 };

@@ -324,9 +324,8 @@ declare module 'kafkajs/src/protocol/recordBatch/crc32C/crc32C.js' {
 }
 
 declare module 'kafkajs/src/protocol/requests/fetch/index.js' {
-  type Asked = {
-    readonly topics: readonly { readonly partitions: readonly { readonly isOurs?: true }[] }[];
-  };
+  type Part = { readonly partition: number; readonly fetchOffset: string; readonly isOurs?: true };
+  type Asked = { readonly topics: readonly { readonly partitions: readonly Part[] }[] };
   const definition: {
     protocol: (given: { readonly version: number }) => (asked: Asked) => {
       readonly response: { readonly decode: (bytes: Buffer) => Promise<unknown> };

@@ -14,6 +14,7 @@ import type { Link } from './link.ts';
 import { byLeader, EARLIEST, LATEST, READ_COMMITTED, reachableOffsetsOf } from './offsets.ts';
 import type { KafkaSettings } from './settings.ts';
 import { heldAtDamage, type Judged, judged, skipWatch } from './skips.ts';
+import { isPassedOver, stallWatch } from './stalls.ts';
 import { transactionWatch } from './transactions.ts';
 import { within } from './waiting.ts';
 
@@ -134,13 +135,6 @@ export const fetchFrom = async (
     fetchOnce(asked, nodeId, damaged, FETCH_BYTES),
   );
 
-/** True if the partition has unread records but the response has none, because its next batch exceeded the remaining size limit. */
-const isPassedOver = (
-  { partition, messages, next, lastStableOffset }: FetchedPartition,
-  positions: readonly number[],
-): boolean =>
-  next === undefined && messages.length === 0 && Number(lastStableOffset) > positions[partition]!;
-
 /**
  * Fetches from one broker. The broker fills its response in request order and exceeds the size limits only for the first batch, so a
  * large batch is returned only if its partition is the first with records. Skipped partitions therefore take turns being fetched
@@ -161,7 +155,8 @@ const fetchAll = async (
     passedOver.map((one) => one.partition),
   );
   const alone = await fetchFrom(asked, nodeId, [next], FETCH_BYTES);
-  return [...found.filter((one) => one.partition !== next), ...alone];
+  const marked = alone.map((one) => ({ ...one, isWithheld: isPassedOver(one, asked.positions) }));
+  return [...found.filter((one) => one.partition !== next), ...marked];
 };
 
 type Turns = { readonly next: (topic: string, partitions: readonly number[]) => number };
@@ -225,11 +220,11 @@ const oldestFirst = (lists: readonly (readonly BusRecord[])[]): readonly BusReco
     .map(({ record }) => record);
 
 /** Is called with the answers to each request, and returns what is read of them. */
-type Watch = (answers: Answers) => Answers;
+type Watch = (answers: Answers, positions: readonly number[]) => Answers;
 
 const read = async (asked: Asked, turns: Turns, watch: Watch): Promise<Page> => {
   const { positions } = asked;
-  const { found, failure } = watch(await request(asked, turns));
+  const { found, failure } = watch(await request(asked, turns), positions);
   const after = [...positions];
   const ends = [...positions];
   const lists: (readonly BusRecord[])[] = [];
@@ -314,13 +309,15 @@ export const openReader = (link: Link, settings: KafkaSettings, health: Health):
   const shelves = new Map<string, Shelf>();
   const turns = openTurns();
   const [transactions, skips] = [transactionWatch(health, settings.now), skipWatch(settings)];
+  const stalls = stallWatch(health, settings.now);
   // A consumer that times out on a slow broker retries from the same positions. The retry reuses the response to the first request,
   // even if that response arrived between the two calls.
   const asked = new Map<string, { next: readonly number[]; page: Promise<Page> }>();
 
   const turn = async (topic: string, group: string, from: readonly number[]): Promise<Page> => {
     const asked = { link, topic, positions: from };
-    const watch: Watch = (answers) => {
+    const watch: Watch = (answers, positions) => {
+      stalls(topic, group, answers.found, positions);
       const { found, failure } = settings.waitsAtDamage ? heldAtDamage(answers.found) : answers;
       transactions(topic, found);
       skips(topic, group, found);

@@ -7,6 +7,8 @@ import type { KafkaSettings } from './settings.ts';
 
 /** `lost` are the offsets that the damage on the broker's disk covers, from the consumer's position on. */
 export type Judged = FetchedPartition & {
+  /** The broker has sent nothing of this partition even when it was fetched alone. */
+  readonly isWithheld?: boolean;
   readonly lost?: { readonly offset: number; readonly records: number };
 };
 
@@ -43,7 +45,7 @@ export const judged = async (
   return [...found.filter((one) => !digests.has(one.partition)), ...second];
 };
 
-const INTACT_REPLICA = 'make a broker with an intact replica the leader';
+export const INTACT_REPLICA = 'make a broker with an intact replica the leader';
 
 /** Stops each damaged partition at its damage. `failure` describes the first of them. */
 export const heldAtDamage = (found: readonly Judged[]) => {

@@ -46,8 +46,9 @@ const open = (partitions: readonly (readonly Batch[])[], version = 11, aborted =
     node: async () => ({ fetch }) as Broker,
   };
   const [said, skipped]: [unknown[], number[]] = [[], []];
+  const clock = { ms: 0 };
   const settings: Partial<KafkaSettings> = {
-    ...{ now: () => 0, ends: () => {} },
+    ...{ now: () => clock.ms, ends: () => {} },
     say: (_level, text, fields) => void said.push({ text, ...fields }),
     skipped: (records) => void skipped.push(records),
   };
@@ -57,7 +58,7 @@ const open = (partitions: readonly (readonly Batch[])[], version = 11, aborted =
     const { records, positions } = await reader.fetch('t', 'g', at, 1e6, PATIENCE_MS);
     return { texts: records.map(({ value }) => String(value.subarray(0, 9))), positions };
   };
-  return { from, said, skipped, fetch, link, settings };
+  return { from, said, skipped, fetch, link, settings, clock };
 };
 
 const FIRST = { partition: 0, fetchOffset: '0', maxBytes: MIB, isOurs: true } as const;
@@ -154,6 +155,8 @@ test.for([
   ['the codec', 22, GZIP],
   ['the number of records', 60, 1],
   ['the last offset', 24, 1],
+  ['the first offset, which no checksum covers', 5, 1],
+  ['the sign of the first offset', 0, 0x80],
   ['the format, to an old one', 16, 0],
   ['the format, to an unknown one', 16, 3],
 ] as const)(
@@ -173,7 +176,31 @@ test.for([
 test('a damaged last batch is skipped as far as its header is credible, and else by one offset', async () => {
   const after = async (at: number) =>
     (await open([damagedAt(at, 1).slice(0, 2)]).from(2)).positions;
-  expect([await after(VALUE_AT), await after(24)]).toEqual([[4], [3]]);
+  expect([await after(VALUE_AT), await after(24), await after(5)]).toEqual([[4], [3], [3]]);
+});
+
+test('batches that are newer than the end which the broker reports are not taken for damage', async () => {
+  const log = [plain(0, 'a'), plain(1, 'b'), plain(2, 'c'), { end: 1, bytes: Buffer.alloc(0) }];
+  const { from, said } = open([log]);
+  const texts = [(await from(0)).texts, (await from(1)).texts, (await from(2)).texts];
+  expect([texts.flat(), said]).toEqual([['a', 'b', 'c'], []]);
+});
+
+test('a partition of which the broker sends nothing for a minute is named, and others are read', async () => {
+  // A broker does so if the length of a batch is damaged and leads beyond its file.
+  const log: Batch[] = [{ end: 4, bytes: Buffer.alloc(0) }];
+  const { from, said, clock } = open([log, [plain(0, 'z')]]);
+  expect(await from(2, 0)).toEqual({ texts: ['z'], positions: [2, 1] });
+  clock.ms = 59_000;
+  expect([await from(2, 1), said]).toEqual([{ texts: [], positions: [2, 1] }, []]);
+  clock.ms = 60_000;
+  await from(2, 1);
+  log.splice(0, 1, ...damagedAt(0, 0));
+  expect((await from(2, 1)).texts).toEqual(['c', 'd', 'e', 'f']);
+  expect(said).toMatchObject([
+    { text: expect.stringMatching(/partition 0 of t for g: .* nothing from offset 2/) },
+    { text: expect.stringContaining('works again') },
+  ]);
 });
 
 test('a damaged batch that the broker sends again from before the position costs no more records', async () => {

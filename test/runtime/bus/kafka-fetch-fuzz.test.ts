@@ -98,7 +98,9 @@ const responseOf = (asked: readonly Asked[], manner: Manner): Buffer => {
   return Buffer.concat([int(4, throttleMs), since(7, 6), ...topic, ...parts]);
 };
 
-const OURS = { topics: [{ partitions: [{ isOurs: true }] }] } as const;
+const OURS = {
+  topics: [{ partitions: [{ partition: 0, fetchOffset: '0', isOurs: true }] }],
+} as const;
 const ours = (version: number) => Fetch.protocol({ version })(OURS).response as Response;
 const theirs = (version: number): Response =>
   createRequire(import.meta.url)(`kafkajs/src/protocol/requests/fetch/v${version}/response.js`);
@@ -208,7 +210,10 @@ test('a batch that is shorter than any header is damaged, whatever its format', 
     for (let length = 0; length <= 16; length++) {
       bytes.writeUInt32BE(length, 8);
       for (const sent of [bytes, bytes.subarray(0, 12 + length)]) {
-        expect(checkedBatches(sent)).toMatchObject({ batches: [], damaged: { end: undefined } });
+        expect(checkedBatches(sent, Infinity)).toMatchObject({
+          batches: [],
+          damaged: { end: undefined },
+        });
       }
     }
   }

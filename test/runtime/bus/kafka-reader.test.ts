@@ -136,7 +136,7 @@ test('the log learns of a transaction that stays open, but not of those that fol
   const { next, troubles } = open({ link }, 1, 0, () => atMs);
   const aMinuteLater = async (lastStableOffset: string) => {
     atMs += 60_000;
-    found.lastStableOffset = lastStableOffset;
+    Object.assign(found, { lastStableOffset, next: Number(lastStableOffset) });
     await next();
     return [...troubles].map(([scope, error]) => `${scope}: ${error}`);
   };
