@@ -24,9 +24,9 @@ export const urlFault: Fault = (url) => {
   }
 };
 
-/** `pg` encodes a URL with a bare percent sign in this way, so such a password works. */
+/** `pg` encodes a URL with a space or a bare percent sign in this way. So such a password works, but not beside an IPv6 address. */
 const asPgReads = (url: string): string =>
-  /%[\da-f]?[^\da-f]/i.test(url)
+  / |%[\da-f]?[^\da-f]/i.test(url)
     ? encodeURI(url.toWellFormed()).replaceAll(/%25(\d\d)/g, '%$1')
     : url;
 
