@@ -1,11 +1,12 @@
 /** `dlq list`, `dlq show`, `dlq replay`: the dead letters of the bus. */
-import { existsSync } from 'node:fs';
+
 import { join } from 'node:path';
+import { isThere } from '#native/access.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
-import { takeLock } from '#runtime/cli/lock.ts';
+import { takeLock, withRemedy } from '#runtime/cli/lock.ts';
 import { closest, didYouMean } from '#runtime/topology/nearest.ts';
 import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import { commandBus } from './command-access.ts';
@@ -211,9 +212,9 @@ const withBus = async (
   const settings = config.parse(actor.config);
   const embedded = settings.driver === 'embedded';
   const file = join(folderAt(topology.node.dataDir, actor.path), EMBEDDED_FILE);
-  if (embedded && !existsSync(file)) return fail(io, `there is no bus yet at ${file}`);
+  if (embedded && !isThere(file)) return fail(io, `there is no bus yet at ${file}`);
   const lock = embedded ? takeLock(topology.node.dataDir, Date.now()) : undefined;
-  if (lock?.ok === false) return fail(io, `${lock.error}: stop it first`);
+  if (lock?.ok === false) return fail(io, withRemedy(lock.error));
   try {
     const bus = await openDriver(
       // Reading dead letters must not create topics.

@@ -1,5 +1,5 @@
 /** The commands of the enforcer: `panic`, which engages the brake, and `decisions`. */
-import { existsSync } from 'node:fs';
+import { denialOf, isThere } from '#native/access.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments, readDuration } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, type Prepared, refuse } from '#runtime/cli/command.ts';
@@ -77,7 +77,7 @@ const pull = (io: CliIo, dataDir: string, order: BrakeFile): boolean => {
     tellUnsaid(io, engageBrake(dataDir, order));
     return true;
   } catch (fault) {
-    const why = (fault as Error).message;
+    const why = denialOf(fault) ?? (fault as Error).message;
     io.err(
       `the brake could not be saved: stop the agents, or they enforce again within seconds (${why})`,
     );
@@ -126,7 +126,7 @@ Those that have not expired come into force when the brake ends.
     const topology = await io.topology(positionals[0]!, options.set);
     if (topology === undefined) return EXIT.configuration;
     const { dataDir } = topology.node;
-    if (!existsSync(dataDir)) {
+    if (!isThere(dataDir)) {
       io.err(`there is no data folder ${dataDir}: this node has never run here`);
       io.err(OTHER_FOLDER);
       return EXIT.failure;

@@ -10,7 +10,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { prepareActors } from '#runtime/cli/launch.ts';
-import { takeLock } from '#runtime/cli/lock.ts';
+import { takeLock, withRemedy } from '#runtime/cli/lock.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
 import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import { config } from './config.ts';
@@ -116,7 +116,7 @@ reads them again at the next start.`,
     const topology = await io.topology(positionals[0]!, options.set);
     if (topology === undefined) return EXIT.configuration;
     const lock = takeLock(topology.node.dataDir, Date.now());
-    if (!lock.ok) return fail(io, `${lock.error}: stop it first`);
+    if (!lock.ok) return fail(io, withRemedy(lock.error));
     try {
       const rebuilt = await run(topology, options.force ?? false);
       if (!rebuilt.ok) return fail(io, rebuilt.error);

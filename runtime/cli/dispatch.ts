@@ -1,4 +1,5 @@
 /** Finds a command by its name and runs it. */
+import { denialOf } from '#native/access.ts';
 import { isDiskRefusal } from '#native/disk.ts';
 import { pause } from '#native/pause.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
@@ -128,6 +129,12 @@ const dispatch = async (
   } catch (fault) {
     if ((fault as NodeJS.ErrnoException | undefined)?.syscall === 'uv_cwd') {
       io.err('error: the working folder has been removed; change to one that exists');
+      return EXIT.failure;
+    }
+    const denial = denialOf(fault);
+    if (denial !== undefined) {
+      if (json) io.out(JSON.stringify({ ok: false, error: denial }));
+      else io.err(`error: ${denial}`);
       return EXIT.failure;
     }
     // The name is compared because importing the class would load SQLite for every command.

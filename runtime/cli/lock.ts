@@ -132,6 +132,12 @@ const REASONS: { readonly [code: string]: string } = {
 const copied = (dataDir: string, file: string, { pid }: Holder): string =>
   `the data folder ${dataDir} is a copy (remove ${file} if it is never to run beside its original), and the original is in use by process ${pid}`;
 
+const UNUSABLE = 'cannot be used';
+
+/** Adds the remedy to an error of `takeLock`, for a command that needs the node stopped. A folder that cannot be used has its own. */
+export const withRemedy = (error: string): string =>
+  error.includes(` ${UNUSABLE}: `) ? error : `${error}: stop it first`;
+
 export type Lock = { readonly release: () => void };
 
 /** What root has made in another user's folder while it had the lock goes to that user, whose node could not open it otherwise. */
@@ -197,7 +203,7 @@ export const takeLock = (
     const { code, message } = fault as NodeJS.ErrnoException;
     const reason = REASONS[code ?? ''];
     const why = reason === undefined ? (code ?? message) : `${reason} (${code})`;
-    return err(`the data folder ${dataDir} cannot be used: ${why}`);
+    return err(`the data folder ${dataDir} ${UNUSABLE}: ${why}`);
   } finally {
     unused?.release();
   }

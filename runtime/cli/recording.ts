@@ -33,12 +33,14 @@ const typed = (args: readonly string[]): string => {
 /** Records a command as soon as it has loaded its topology. The caller records the outcome with `tell`. */
 const telling = (begun: Intervention, io: CliIo, actorsRoot: URL) => {
   let record: RecordIntervention | undefined;
+  let hasWarned = false;
   const tell = (what: Intervention): void => {
     try {
       record?.(what);
     } catch (fault) {
       // The emergency brake must work even when the disk cannot be written.
-      io.err(`this is not in the audit log: ${(fault as Error).message}`);
+      if (!hasWarned) io.err(`this is not in the audit log: ${(fault as Error).message}`);
+      hasWarned = true;
     }
   };
   const topology: CliIo['topology'] = async (file, set) => {

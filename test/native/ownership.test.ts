@@ -1,5 +1,6 @@
 /** Root gives commands to a node that runs as another user, as under systemd. */
 import {
+  chmodSync,
   chownSync,
   linkSync,
   lstatSync,
@@ -10,6 +11,7 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
@@ -78,5 +80,44 @@ describe.skipIf(!isRoot)("in another user's data folder (needs root)", () => {
     for (const file of [linked, twice]) {
       expect([lstatSync(file).uid, readFileSync(file, 'utf8')]).toEqual([0, 'secret']);
     }
+  });
+});
+
+const LOCAL = join(ROOT, 'config/local.yaml');
+
+const asUser = async <T>(act: () => Promise<T>): Promise<T> => {
+  process.seteuid?.(USER);
+  try {
+    return await act();
+  } finally {
+    process.seteuid?.(0);
+  }
+};
+
+const isOpen = isRoot && (await asUser(() => readFile(LOCAL)).then(Boolean, () => false));
+
+describe.skipIf(!isOpen)("a user at root's node (needs root, a checkout that all may read)", () => {
+  const COMMANDS: readonly (readonly [string, ...string[]])[] = [
+    ['decisions list'],
+    ['decisions add', '--block', '198.51.100.7'],
+    ['decisions approve', '--all'],
+    ['panic'],
+    ['panic', '--end'],
+    ['judge', '4be1c6f0', 'wrong'],
+    ['detection thresholds'],
+    ['dlq list'],
+    ['rebuild-sql'],
+  ];
+
+  test.each(COMMANDS)('is told by %s that access is denied, and nothing else', async (...words) => {
+    const [name = '', ...rest] = words;
+    const made = temporaryFolder();
+    onTestFinished(made.remove);
+    const topology = [LOCAL, '--set', `node.dataDir=${made.path}`];
+    chmodSync(made.path, 0o700);
+    const { code, err } = await asUser(() => commandLine(...name.split(' '), ...topology, ...rest));
+    expect(code).toBe(1);
+    expect(err).toMatch(/run this as the node's user or as root|let this user write there/);
+    expect(err).not.toMatch(/stop it first|audit log.*audit log/s);
   });
 });

@@ -2,7 +2,7 @@
  * `decisions approve`: a person approves policies that an agent of this node holds back because they exceed its
  * limits.
  */
-import { existsSync } from 'node:fs';
+import { isThere } from '#native/access.ts';
 import { HOST_UNSEEN } from '#proto/ack-codes.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
@@ -70,7 +70,7 @@ rest of its time. Protected addresses are still never blocked. Approvals are wri
     if (topology === undefined) return EXIT.configuration;
     warnOfNoAgent(io, topology);
     const { dataDir } = topology.node;
-    if (!existsSync(dataDir)) return failure(io, `there is no data folder ${dataDir}`);
+    if (!isThere(dataDir)) return failure(io, `there is no data folder ${dataDir}`);
     const nowMs = Date.now();
     const held = heldOf(topology, nowMs);
     const missing = ids.find((id) => !held.has(id));

@@ -1,6 +1,7 @@
 /** `decisions list`: the policies of this node's agents. It reads their stores, so the node need not be running. */
-import { existsSync } from 'node:fs';
+
 import path from 'node:path';
+import { isThere } from '#native/access.ts';
 import { DatabaseSync } from '#native/sqlite.ts';
 import { openingFault } from '#native/store.ts';
 import { type Scope, scopeOf, scopeText } from '#proto/policy-scope.ts';
@@ -25,7 +26,7 @@ const MS_PER_S = 1000;
 /** Reads every policy in an agent's store, even while the agent runs. Returns undefined if there is no store. Throws StoreError. */
 export const stored = (dataDir: string, actor: ActorView): readonly Entry[] | undefined => {
   const file = path.join(folderAt(dataDir, actor.path), 'enforcer.sqlite');
-  if (!existsSync(file)) return undefined;
+  if (!isThere(file)) return undefined;
   let db: DatabaseSync | undefined;
   try {
     db = new DatabaseSync(file, { readOnly: true, timeout: 5000 });

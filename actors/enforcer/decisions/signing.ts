@@ -1,7 +1,8 @@
 /** Signs an operator's orders, and loads the genesis and key that this needs. */
 import { randomBytes, randomUUID } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { denialOf, isThere } from '#native/access.ts';
 import { crypto, KeyFileError, readPrivateKey } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';
 import { hex } from '#proto/bytes.ts';
@@ -39,7 +40,7 @@ export type Signed = {
 const genesisOf = ({ genesis }: TopologyView): Genesis => {
   const beside = `${genesis.file}.sha256`;
   if (genesis.sha256 !== '') return readGenesis(genesis);
-  if (!existsSync(beside)) {
+  if (!isThere(beside)) {
     throw new Error(`no genesis is pinned (${beside}): set genesis.sha256, or start the node once`);
   }
   return readGenesis({ file: genesis.file, sha256: readFileSync(beside, 'utf8').trim() });
@@ -66,7 +67,8 @@ export const operatorOf = (topology: TopologyView, key: string): Result<Operator
     return ok({ genesis, chainTrust: { trust, roles }, key: pair, keyFile });
   } catch (fault) {
     const hint = fault instanceof KeyFileError ? '; give the key of an operator with --key' : '';
-    return err(`${fault instanceof Error ? fault.message : String(fault)}${hint}`);
+    const why = fault instanceof Error ? fault.message : String(fault);
+    return err(denialOf(fault) ?? `${why}${hint}`);
   }
 };
 

@@ -1,6 +1,7 @@
 /** Runs `judge`, which writes into the store of feedback whether or not the node is running. */
-import { existsSync } from 'node:fs';
+
 import { join } from 'node:path';
+import { denialOf, isThere } from '#native/access.ts';
 import { openStore, type Store } from '#native/store.ts';
 import { utf8Bytes } from '#proto/bytes.ts';
 import { type Allowance, allowanceFor } from '#proto/expected.ts';
@@ -26,7 +27,7 @@ const search = (topology: TopologyView, start: string, opened: Store[]): Found[]
   const found: Found[] = [];
   for (const { path } of actorsOf(topology, 'feedback')) {
     const file = join(folderAt(topology.node.dataDir, path), STORE_FILE);
-    if (!existsSync(file)) continue;
+    if (!isThere(file)) continue;
     const store = openStore(file, { migrations: MIGRATIONS, checked: false });
     opened.push(store);
     const rows = store
@@ -105,7 +106,8 @@ export const run = async (
     tell(io, id.value, judgement, allow);
     return EXIT.ok;
   } catch (fault) {
-    return failure(io, `the verdict could not be saved: ${(fault as Error).message}`);
+    const why = denialOf(fault) ?? (fault as Error).message;
+    return failure(io, `the verdict could not be saved: ${why}`);
   } finally {
     for (const store of opened) store.close();
   }

@@ -1,6 +1,7 @@
 /** Carries out `detection`: reads and writes the store of feedback, beside a running node or without one. */
-import { existsSync } from 'node:fs';
+
 import { join } from 'node:path';
+import { isThere } from '#native/access.ts';
 import { openStore, type Store } from '#native/store.ts';
 import type { Result } from '#proto/result.ts';
 import { THREATS, type Threat } from '#proto/threats.ts';
@@ -110,7 +111,7 @@ const withStore = (io: CliIo, topology: TopologyView, act: (store: Store) => num
     return failure(io, 'this node keeps no verdicts: name one that runs the actor feedback');
   }
   const file = join(folderAt(topology.node.dataDir, keeper.path), STORE_FILE);
-  if (!existsSync(file)) return failure(io, `there is no ${file}: this node has never run here`);
+  if (!isThere(file)) return failure(io, `there is no ${file}: this node has never run here`);
   try {
     const store = openStore(file, { migrations: MIGRATIONS, checked: false });
     try {
