@@ -22,6 +22,7 @@ import {
   type Wanted,
 } from './dead-letters.ts';
 import { EMBEDDED_FILE, openDriver, renamed } from './drivers.ts';
+import { connectBus } from './local-access.ts';
 import { summaries } from './summaries.ts';
 
 const OPTIONS = {
@@ -201,10 +202,29 @@ const fail = (io: CliIo, reason: string): number => {
   return EXIT.failure;
 };
 
-/** Runs `work` on the bus. The embedded log can be opened only while its node is stopped, and Kafka at any time. */
+/** Runs `work` on an open bus, and closes it. */
+const using = async (
+  io: CliIo,
+  opening: Promise<Bus>,
+  work: (bus: Bus) => Promise<number>,
+): Promise<number> => {
+  try {
+    const bus = await opening;
+    try {
+      return await work(bus);
+    } finally {
+      await bus.close();
+    }
+  } catch (fault) {
+    return fail(io, fault instanceof Error ? fault.message : String(fault));
+  }
+};
+
+/** Runs `work` on the bus. A running node is the only one to open its embedded log, so a command that only reads asks that node. */
 const withBus = async (
   io: CliIo,
   topology: TopologyView,
+  isReading: boolean,
   work: (bus: Bus, settings: BusConfig) => Promise<number>,
 ): Promise<number> => {
   const [actor] = actorsOf(topology, 'bus');
@@ -214,9 +234,16 @@ const withBus = async (
   const file = join(folderAt(topology.node.dataDir, actor.path), EMBEDDED_FILE);
   if (embedded && !isThere(file)) return fail(io, `there is no bus yet at ${file}`);
   const lock = embedded ? takeLock(topology.node.dataDir, Date.now()) : undefined;
-  if (lock?.ok === false) return fail(io, withRemedy(lock.error));
+  if (lock?.ok === false) {
+    // Whatever holds the lock may serve no bus, such as `rebuild-sql`.
+    const served = isReading
+      ? await connectBus(topology.node.dataDir).catch(() => undefined)
+      : undefined;
+    if (served === undefined) return fail(io, withRemedy(lock.error));
+    return using(io, Promise.resolve(served), (bus) => work(bus, settings));
+  }
   try {
-    const bus = await openDriver(
+    const opening = openDriver(
       // Reading dead letters must not create topics.
       settings.driver === 'kafka' ? { ...settings, create: undefined } : settings,
       {
@@ -231,13 +258,7 @@ const withBus = async (
       },
       process.env,
     );
-    try {
-      return await work(bus, settings);
-    } finally {
-      await bus.close();
-    }
-  } catch (fault) {
-    return fail(io, fault instanceof Error ? fault.message : String(fault));
+    return await using(io, opening, (bus) => work(bus, settings));
   } finally {
     if (lock?.ok === true) lock.value.release();
   }
@@ -251,7 +272,7 @@ A dead letter is a message that a validator refused, with its original bytes and
 partition:offset. \`replay\` publishes the original bytes again to the topic that they came from, with the
 header replayed-from; every check is made again, that of its age included. Each validator writes its own
 letter, so a message refused by four has four; it is replayed once, and then all of them are gone from the
-list. An embedded bus is read while the node is stopped, Kafka at any time.
+list. With an embedded bus, \`replay\` needs the node to be stopped.
 
   --code name         only with this error code, e.g. timestamp
   --topic name        only from this topic, e.g. ai.anomalies.v1
@@ -266,7 +287,8 @@ list. An embedded bus is read while the node is stopped, Kafka at any time.
     if (typeof request === 'string') return refuse(io, dlq, request);
     const topology = await io.topology(request.file, request.set);
     if (topology === undefined) return EXIT.configuration;
-    return withBus(io, topology, (bus, settings) => act(io, bus, settings, request));
+    const isReading = request.action !== 'replay' || request.dryRun;
+    return withBus(io, topology, isReading, (bus, settings) => act(io, bus, settings, request));
   },
 };
 

@@ -323,6 +323,22 @@ test('the embedded bus of a running node is left alone', async () => {
   });
 });
 
+test('the dead letters of a running node are read through that node, but not replayed', async () => {
+  const stopped = await dlq('list');
+  const lock = takeLock(folder.path, Date.now());
+  if (!lock.ok) throw new Error(lock.error);
+  const bus = await open();
+  const socket = await serveBus(folder.path, bus, () => undefined);
+  onTestFinished(async () => {
+    await socket.close();
+    await bus.close();
+    lock.value.release();
+  });
+  expect(stopped.out).toMatch(/ai\.anomalies\.v1/);
+  expect(await dlq('list')).toEqual(stopped);
+  expect((await dlq('replay', '--all')).err).toMatch(/stop it first/);
+});
+
 test('the lag of a group is the sum over its topics, told when it changes', () => {
   const told: [string, number][] = [];
   const lag = lagGauges((name, value) => void told.push([name, value]));
