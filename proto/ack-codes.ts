@@ -15,6 +15,15 @@ export const HOST_UNSEEN = 'host-unseen';
 /** The reason begins like this if it is a removal that has failed. The code is the firewall's, as for a policy that has failed. */
 export const NOT_REMOVED = 'not removed: ';
 
+/** An agent acknowledges a removal as applied too, under the policy's id. Only the reason tells it from the answer to the policy. */
+export const confirmsRemoval = (reason: string): boolean => reason.startsWith('removed');
+
+/** Whether a policy is removed on the chain, but an agent's latest answer is still that it has applied it. */
+export const missesRemoval = (
+  status: string,
+  ack: { readonly result: string; readonly reason: string },
+): boolean => status === 'removed' && ack.result === 'applied' && !confirmsRemoval(ack.reason);
+
 /** The reason for every code of a proof that does not verify. */
 export const INVALID_PROOF = 'the commit proof is invalid';
 

@@ -1,4 +1,5 @@
 /** The timeline of an incident, from its first packet to the end of its policy. Pure. */
+import { confirmsRemoval } from '#proto/ack-codes.ts';
 import type { AnomalyDetail, IncidentView, PolicyDetail } from '../views.ts';
 
 type Event = IncidentView['timeline'][number];
@@ -70,8 +71,7 @@ const enforcementOf = (policy: PolicyDetail, nowMs: number): readonly Event[] =>
     ...(acks ?? []).map(({ agent, result, code, reason, atMs }): Event => {
       const words = [code, reason].filter((word) => word !== '').join(': ');
       if (result !== 'applied') return { event: 'failed', atMs, by: agent, text: words };
-      // An agent acknowledges a removal as applied, too.
-      const event = reason.startsWith('removed') ? 'over' : 'in-force';
+      const event = confirmsRemoval(reason) ? 'over' : 'in-force';
       return { event, atMs, by: agent, text: words === '' ? 'in force' : words };
     }),
     ...(expiresMs <= nowMs && !isRemoved

@@ -1,6 +1,6 @@
 /** Describes what the agents did with a policy. */
 
-import { holderOf } from '#proto/ack-codes.ts';
+import { holderOf, missesRemoval } from '#proto/ack-codes.ts';
 import { lookupTable } from '#proto/lookup-table.ts';
 import { figure, moment } from './figures.ts';
 import type { Known, KnownPolicy } from './known.ts';
@@ -44,11 +44,14 @@ const ownAgent = (policy: KnownPolicy): readonly string[] => {
   ];
 };
 
-const acknowledgements = ({ acks, enforcement }: KnownPolicy): readonly string[] => {
+const acknowledgements = ({ acks, enforcement, status }: KnownPolicy): readonly string[] => {
   if (acks?.length === 0 && enforcement === null) return ['No agent has answered yet.'];
   return (acks ?? []).map(({ agent, result, code, reason, atMs }) => {
     const words = [code, REASONS[reason] ?? reason].filter((word) => word !== '').join(': ');
-    return `${agent} answered at ${moment(atMs)}: ${holderOf(code) === undefined ? result : 'held'}${words === '' ? '' : ` (${words})`}.`;
+    const late = missesRemoval(status, { result, reason })
+      ? ' It has not confirmed the removal.'
+      : '';
+    return `${agent} answered at ${moment(atMs)}: ${holderOf(code) === undefined ? result : 'held'}${words === '' ? '' : ` (${words})`}.${late}`;
   });
 };
 

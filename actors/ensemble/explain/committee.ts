@@ -61,8 +61,13 @@ const orderOf = ({ rule, height, status }: KnownPolicy): string => {
 };
 
 const standingOf = (policy: KnownPolicy, atMs: number): string => {
-  const { active, status, height, committedMs, expiresMs } = policy;
-  if (active) return `It is in force for another ${lasting(expiresMs - atMs)}.`;
+  const { active, status, height, committedMs, expiresMs, enforcement } = policy;
+  if (active) {
+    const rest = `in force for another ${lasting(expiresMs - atMs)}`;
+    // An agent lists a policy as removed when it has ended it for an allowance or to protect its host.
+    if (enforcement?.status !== 'removed') return `It is ${rest}.`;
+    return `The chain counts it as ${rest}, but the agent of this node does not enforce it.`;
+  }
   if (status !== 'removed') return 'It has expired.';
   return `An operator removed it at ${moment(committedMs)}, in block ${height}.`;
 };

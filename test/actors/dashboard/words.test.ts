@@ -213,6 +213,7 @@ test('an agent that waits for a person has not failed, and one that fails says w
   }
   const applied = { result: 'applied', code: '', reason: 'noop' };
   expect(answerOf(applied)).toEqual({ text: 'applied', why: 'touches no firewall' });
+  expect(answerOf(applied, 'removed').why).toBe('has not confirmed the removal');
 });
 
 test('nobody calls blocked what is only watched, held, or behind the brake', () => {

@@ -80,3 +80,21 @@ test('an agent is not said to have removed a policy that it has never enforced',
   expect(textAt(0)).toContain('has refused the policy (admin-session)');
   expect(textAt(AT_MS)).toContain('has removed the policy (admin-session)');
 });
+
+test('a policy that the agent has ended is not simply said to be in force', () => {
+  const enforcement = { status: 'removed', reason: 'allowed', appliedAtMs: AT_MS, knownPackets: 0 };
+  const text = explanationText(explain(knownOf({ policy: policyOf({ enforcement }) }), undefined));
+  expect(text).not.toContain('It is in force');
+  expect(text).toContain('for another 9 minutes, but the agent of this node does not enforce it.');
+});
+
+test('the answer to a policy is not shown as the answer to its removal', () => {
+  const isMissed = (status: string, reason: string): boolean => {
+    const acks = [{ agent: 'agent-2', result: 'applied', code: '', reason, atMs: AT_MS }];
+    const policy = policyOf({ status, active: status === 'active', enforcement: null, acks });
+    const text = explanationText(explain(knownOf({ policy }), undefined));
+    return text.includes('It has not confirmed the removal.');
+  };
+  expect([isMissed('removed', ''), isMissed('removed', 'noop')]).toEqual([true, true]);
+  expect([isMissed('removed', 'removed (noop)'), isMissed('active', '')]).toEqual([false, false]);
+});

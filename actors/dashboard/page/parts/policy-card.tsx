@@ -13,7 +13,7 @@ import { Chip } from './states.tsx';
 /** Loaded when a policy is shown, because it includes cryptography and the domain's schemas. */
 const Proof = lazy(() => import('../proof/shown.tsx'));
 
-const Agents = ({ acks }: Pick<WholePolicy, 'acks'>) => {
+const Agents = ({ acks, status }: Pick<WholePolicy, 'acks' | 'status'>) => {
   if (acks === null) return <p className="soft">This node does not hear what agents answer.</p>;
   if (acks.length === 0) return <p className="soft">No agent has answered yet.</p>;
   return (
@@ -29,7 +29,7 @@ const Agents = ({ acks }: Pick<WholePolicy, 'acks'>) => {
         <tbody>
           {acks.map((ack) => {
             const { key, agent, atMs } = ack;
-            const { text, why } = answerOf(ack);
+            const { text, why } = answerOf(ack, status);
             return (
               <tr key={`${key} ${agent}`}>
                 <td className="name">{agent}</td>
@@ -95,7 +95,7 @@ export const PolicyCard = ({ policy, isAlone = false }: Props) => {
       <Suspense fallback={<p className="soft">Checking the proof …</p>}>
         <Proof policy={policy} />
       </Suspense>
-      <Agents acks={policy.acks} />
+      <Agents acks={policy.acks} status={policy.status} />
       <PolicyOrders policy={policy} />
     </section>
   );

@@ -1,6 +1,6 @@
 /** The items that need an operator's attention, most harmful first. */
 
-import { holderOf } from '#proto/ack-codes.ts';
+import { holderOf, missesRemoval } from '#proto/ack-codes.ts';
 import { lookupTable } from '#proto/lookup-table.ts';
 import { count } from './format.ts';
 import { type Committee, type Enforcement, heardWeight } from './now.ts';
@@ -32,12 +32,16 @@ export const reasonOf = (said: string): string => {
 };
 
 /** Describes an agent's acknowledgement. A held policy is shown as held, not as failed. */
-export const answerOf = (ack: {
-  readonly result: string;
-  readonly code: string;
-  readonly reason: string;
-}): { readonly text: string; readonly why: string } => {
+export const answerOf = (
+  ack: {
+    readonly result: string;
+    readonly code: string;
+    readonly reason: string;
+  },
+  status = 'active',
+): { readonly text: string; readonly why: string } => {
   const { result, code, reason } = ack;
+  if (missesRemoval(status, ack)) return { text: result, why: 'has not confirmed the removal' };
   if (holderOf(code) !== undefined)
     return { text: 'held back', why: reasonOf(`${code}: ${reason}`) };
   return { text: result, why: reason === 'noop' ? 'touches no firewall' : reason };
