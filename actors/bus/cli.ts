@@ -1,5 +1,4 @@
 /** `dlq list`, `dlq show`, `dlq replay`: the dead letters of the bus. */
-
 import { join } from 'node:path';
 import { isThere } from '#native/access.ts';
 import { TOPICS } from '#proto/wire/topics.ts';

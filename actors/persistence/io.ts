@@ -1,6 +1,7 @@
 /** The projector's SQL commands. An unreachable database results in a message to the core, not in a crash. */
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { deniedIn } from '#native/access.ts';
 import { DiskFullError, DiskReadOnlyError, hasRoom, isDiskReadOnly } from '#native/disk.ts';
 import { readGenesis } from '#native/genesis-file.ts';
 import { explainFault, faultCode, USE_UTF8 } from '#native/postgres.ts';
@@ -98,6 +99,12 @@ const open = async (
     if (!hasRoom(folder, EMBEDDED_ROOM_BYTES)) throw new DiskFullError(folder, error);
     if (isDiskReadOnly(folder)) throw new DiskReadOnlyError(folder, error);
     if (!existsSync(folder)) throw error;
+    // PGlite does not say why it fails, and a database that root has written to is intact.
+    const denied = statSync(folder).isDirectory() ? deniedIn(folder) : undefined;
+    if (denied !== undefined) {
+      const remedy = "give the data folder to the node's user with chown -R";
+      throw new Error(`this user has no access to ${denied}: ${remedy}`, { cause: error });
+    }
     return await reopenEmbedded(settings, (fault) =>
       port.log('warn', 'the embedded database does not open: it is rebuilt from the chain', {
         reason: explainFault(fault, url),

@@ -11,14 +11,15 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { mkdir, readFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import { writeKeyPair } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';
 import { appendForOwner, handOverAll, otherOwnerOf } from '#native/ownership.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
+import { sqlAdapter } from '#test/kit/chain/sql-chain.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { isRoot } from '#test/kit/test-run/skips.ts';
@@ -119,5 +120,22 @@ describe.skipIf(!isOpen)("a user at root's node (needs root, a checkout that all
     expect(code).toBe(1);
     expect(err).toMatch(/run this as the node's user or as root|let this user write there/);
     expect(err).not.toMatch(/stop it first|audit log.*audit log/s);
+  });
+
+  test('keeps the embedded database of which a file belongs to root, and is told which', async () => {
+    const folder = dataFolder();
+    chmodSync(join(folder, '..'), 0o755);
+    const { commands, close, mailbox } = await sqlAdapter('embedded', {}, folder);
+    const file = join(folder, 'pglite', 'PG_VERSION');
+    await asUser(() => mkdir(dirname(file)));
+    writeFileSync(file, '18', { mode: 0o600 });
+    vi.stubEnv('TMPDIR', folder);
+    await asUser(async () => commands.open(null)).finally(() => vi.unstubAllEnvs());
+    await close?.();
+    const reason = expect.stringMatching(/PG_VERSION.* chown -R/);
+    expect([mailbox, readFileSync(file, 'utf8')]).toEqual([
+      [{ kind: 'unavailable', reason }],
+      '18',
+    ]);
   });
 });

@@ -1,5 +1,4 @@
 /** `decisions list`: the policies of this node's agents. It reads their stores, so the node need not be running. */
-
 import path from 'node:path';
 import { isThere } from '#native/access.ts';
 import { DatabaseSync } from '#native/sqlite.ts';

@@ -1,5 +1,4 @@
 /** Runs `judge`, which writes into the store of feedback whether or not the node is running. */
-
 import { join } from 'node:path';
 import { denialOf, isThere } from '#native/access.ts';
 import { openStore, type Store } from '#native/store.ts';

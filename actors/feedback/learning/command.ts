@@ -1,5 +1,4 @@
 /** Carries out `detection`: reads and writes the store of feedback, beside a running node or without one. */
-
 import { join } from 'node:path';
 import { isThere } from '#native/access.ts';
 import { openStore, type Store } from '#native/store.ts';
