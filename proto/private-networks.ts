@@ -1,4 +1,5 @@
-/** Which addresses are internal: those that the Internet does not route, and public ones at the site of their peer. */
+/** Which addresses are internal: those that the Internet does not route, named ones, and public ones at the site of their peer. */
+import { type HomeNetworks, isNamed, isNamedAt } from './home-networks.ts';
 import type { Address } from './ip.ts';
 
 const V4_MAPPED = 0xffff;
@@ -33,6 +34,13 @@ export const isPrivate = (address: Address): boolean =>
     address[13]!,
   );
 
+/** Whether the address at `at` is certain to be the site's own: it is private, or the operator has named its network. */
+export const isLocalAt = (home: HomeNetworks, view: DataView, at: number): boolean =>
+  isPrivateAt(view, at) || isNamedAt(home, view, at);
+
+export const isLocal = (home: HomeNetworks, address: Address): boolean =>
+  isPrivate(address) || isNamed(home, address);
+
 /** Whether two addresses are in the same IPv4 /16 or IPv6 /48, which is about what one site has. */
 export const haveOnePrefix = (view: DataView, a: number, b: number): boolean => {
   const first = view.getUint32(a);
@@ -51,5 +59,11 @@ const mayBeFromAfar = (view: DataView, at: number, peerAt: number): boolean =>
   view.getUint16(at + 12) !== view.getUint16(peerAt + 12);
 
 /** Whether the address at `at` is internal to its peer. Networks with IPv6 or much IPv4 space have no private addresses. */
-export const isInternalAt = (view: DataView, at: number, peerAt: number): boolean =>
-  isPrivateAt(view, at) || (haveOnePrefix(view, at, peerAt) && !mayBeFromAfar(view, at, peerAt));
+export const isInternalAt = (
+  home: HomeNetworks,
+  view: DataView,
+  at: number,
+  peerAt: number,
+): boolean =>
+  isLocalAt(home, view, at) ||
+  (haveOnePrefix(view, at, peerAt) && !mayBeFromAfar(view, at, peerAt));

@@ -1,4 +1,5 @@
 /** The record of a window, as features hands it to the engines (flow-batch.ts). */
+import type { HomeNetworks } from './home-networks.ts';
 import { type Address, type Cidr, isV4, masked } from './ip.ts';
 import { isInternalAt } from './private-networks.ts';
 import { layoutOf } from './record-layout.ts';
@@ -177,16 +178,16 @@ export const windowSide = (view: DataView, row: number): (typeof WINDOW_SIDES)[n
 export const repeatedRequests = (view: DataView, row: number): number =>
   REPEATS_UNIT * WINDOW.get.repeats(view, row);
 
-/** Whether the window's address is private, or at the site of its busiest peer. */
-export const isInternal = (view: DataView, row: number): boolean => {
+/** Whether the window's address is private, named, or at the site of its busiest peer. */
+export const isInternal = (view: DataView, row: number, home: HomeNetworks): boolean => {
   const at = row * WINDOW.size;
-  return isInternalAt(view, at + WINDOW.offset.address, at + WINDOW.offset.topPeer);
+  return isInternalAt(home, view, at + WINDOW.offset.address, at + WINDOW.offset.topPeer);
 };
 
 /** The same for that peer. */
-export const isPeerInternal = (view: DataView, row: number): boolean => {
+export const isPeerInternal = (view: DataView, row: number, home: HomeNetworks): boolean => {
   const at = row * WINDOW.size;
-  return isInternalAt(view, at + WINDOW.offset.topPeer, at + WINDOW.offset.address);
+  return isInternalAt(home, view, at + WINDOW.offset.topPeer, at + WINDOW.offset.address);
 };
 
 /** If this many hosts answer a source, it has legitimate traffic besides any attack. */

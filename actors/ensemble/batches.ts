@@ -3,6 +3,7 @@
  * only during a step.
  */
 import { floatsOf, flowLastMs, WINDOW } from '#proto/flow-batch.ts';
+import { type HomeNetworks, homeNetworksIn } from '#proto/home-networks.ts';
 import { THREAT_COUNT } from '#proto/threats.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
 import { type Findings, findingsIn } from './findings.ts';
@@ -26,6 +27,7 @@ export type Pending = {
   readonly vectors: Float32Array;
   readonly columns: DataView;
   readonly aggregates: DataView;
+  readonly home: HomeNetworks;
   readonly end: boolean;
   readonly isRecorded: boolean;
   /** This is the last batch of a recorded file, and so of its epoch. */
@@ -47,6 +49,7 @@ export const pendingOf = (message: BatchMessage): Pending => ({
   vectors: floatsOf(message.vectors.slice()),
   columns: copied(message.columns),
   aggregates: copied(message.aggregates),
+  home: homeNetworksIn(message),
   end: message.end,
   isRecorded: message.isRecorded === true,
   isFileEnd: message.fileEnd === true,

@@ -326,7 +326,7 @@ const decideSubject = (
     const facts =
       subject.kind === 'flow'
         ? flowFacts(batch.columns, row, batch.vectors)
-        : windowFacts(batch.aggregates, row - batch.flows);
+        : windowFacts(batch.aggregates, row - batch.flows, batch.home);
     const models = modelsOf(batch, row, told);
     const unreached = unreachedBy(batch, row, told);
     const grounds = { subject: about, vote: told, models, facts, unreached };

@@ -21,6 +21,8 @@ export const scoredBatch = {
   end: bool,
   /** The batch comes from a recording, so the ensemble waits for a slow engine instead of deciding without it. */
   isRecorded: optional(bool),
+  /** The named networks of the site, if it has any (proto/home-networks.ts). */
+  home: optional(blob),
 } as const;
 
 /** The module that explains an incident in words. Other actors load it on demand. */

@@ -14,6 +14,7 @@ import {
   windowSide,
 } from '#proto/flow-batch.ts';
 import { isGroup } from '#proto/group-address.ts';
+import { type HomeNetworks, isNamed } from '#proto/home-networks.ts';
 import { formatCidr, formatIp } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
 import { nameAt } from '#proto/known-addresses.ts';
@@ -273,14 +274,26 @@ export const windowSubject = (view: DataView, row: number): Subject => {
 
 const figure = (value: number): number => (Number.isFinite(value) ? value : 0);
 
+/** A replay needs to know which of the window's two addresses were in the named networks of the site. */
+const homeFacts = (view: DataView, row: number, home: HomeNetworks) => {
+  const ends = [WINDOW.address.address(view, row), WINDOW.address.topPeer(view, row)];
+  const homeAddresses = ends.filter((end) => isNamed(home, end)).map(formatIp);
+  return homeAddresses.length > 0 && { homeAddresses };
+};
+
 /** All fields of the window record, for the evidence. */
-export const windowFacts = (view: DataView, row: number): { readonly [name: string]: Json } => ({
+export const windowFacts = (
+  view: DataView,
+  row: number,
+  home: HomeNetworks,
+): { readonly [name: string]: Json } => ({
   ...Object.fromEntries(
     Object.entries(WINDOW.get).map(([name, of]) => [name, figure(of(view, row))]),
   ),
   side: windowSide(view, row),
   address: formatIp(WINDOW.address.address(view, row)),
   topPeer: formatIp(WINDOW.address.topPeer(view, row)),
+  ...homeFacts(view, row, home),
 });
 
 /** The vector by the names of its features, and where the flow begins in its capture. */

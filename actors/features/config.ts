@@ -1,7 +1,29 @@
 import { z } from 'zod';
+import { familyOf, holdsAllV4, parseNetwork } from '#proto/ip.ts';
 import { WINDOW_DEFAULTS } from './windows/settings.ts';
 
 const port = z.int().min(0).max(65_535);
+
+/** No site has a wider network. With one, attackers on the Internet would get the limits of internal hosts. */
+const PREFIX_MIN = { 4: 8, 6: 16 } as const;
+
+const isOfOneSite = (text: string): boolean => {
+  const network = parseNetwork(text);
+  if (network === undefined) return true;
+  const { family, prefix } = familyOf(network);
+  return prefix >= PREFIX_MIN[family] && !holdsAllV4(network);
+};
+
+const homeNetwork = z
+  .string()
+  .refine(
+    (text) => parseNetwork(text) !== undefined,
+    'not an address or a network such as 198.51.100.0/24 or 2001:db8::/48',
+  )
+  .refine(
+    isOfOneSite,
+    `too wide for a site: name only your own networks, each at most an IPv4 /${PREFIX_MIN[4]} or an IPv6 /${PREFIX_MIN[6]}`,
+  );
 
 /** The ports that the windows treat specially, and the limits on their memory. */
 const windows = z.strictObject({
@@ -76,6 +98,13 @@ const windows = z.strictObject({
 });
 
 export const config = z.strictObject({
+  homeNetworks: z
+    .array(homeNetwork)
+    .max(256)
+    .default([])
+    .describe(
+      "The site's own public IPv4 and IPv6 networks, in CIDR notation. All engines treat their hosts as internal, like those with private addresses",
+    ),
   flowTimeoutMs: z
     .int()
     .min(1_000)

@@ -25,6 +25,7 @@ import {
   WINDOW,
   WINDOWS_MAX,
 } from '#proto/flow-batch.ts';
+import { homeNetworksOf, withHome } from '#proto/home-networks.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { FeaturesConfig } from './config.ts';
@@ -125,6 +126,7 @@ const send = (state: State, flows: FlowBatch, { flush, end }: Ending, fx: Fx): v
     aggregates,
     end,
     isRecorded: state.isRecorded,
+    ...withHome(state.windows.segment.home),
   } as const;
   // The ensemble gets the batch first, because it must know a batch before any verdict on it arrives.
   const isFileEnd = state.isRecorded && flush;
@@ -291,10 +293,11 @@ const save = (state: State, fx: Fx): void => {
   else fx.io('save', relations);
 };
 
-export const core: Core<FeaturesConfig, State, Self, Commands> = {
-  init: (config) => ({
-    meter: createMeter(config),
-    windows: createWindows({ ...WINDOW_DEFAULTS, ...config.windows }),
+const init = (config: FeaturesConfig): State => {
+  const home = homeNetworksOf(config.homeNetworks);
+  return {
+    meter: createMeter(config, home),
+    windows: createWindows({ ...WINDOW_DEFAULTS, ...config.windows }, home),
     isUsed: false,
     epoch: 0,
     capture: '',
@@ -306,7 +309,11 @@ export const core: Core<FeaturesConfig, State, Self, Commands> = {
     watchedSecond: 0,
     inherited: undefined,
     isEnding: false,
-  }),
+  };
+};
+
+export const core: Core<FeaturesConfig, State, Self, Commands> = {
+  init,
   start: (_state, fx) => fx.io('recall', null),
   step: (state, message, fx) => {
     switch (message.kind) {

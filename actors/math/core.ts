@@ -2,6 +2,7 @@
 
 import { ensemble } from '#actors/ensemble/protocol.ts';
 import { recordsOf } from '#proto/flow-batch.ts';
+import { homeNetworksIn } from '#proto/home-networks.ts';
 import { sizeOf } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
 import { ABSTAINED, encodeVerdict, FINDINGS_MAX } from '#proto/verdict.ts';
@@ -88,6 +89,7 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
     state.isResuming = true;
   }
   followSource(state, batch);
+  state.habits.home.named = homeNetworksIn(batch);
   const verdict = { kind: 'verdict', engine: 'math', epoch, seq } as const;
   heedGuesses(state.habits, batch.aggregates, batch.windows);
   const accusations = [

@@ -2,6 +2,7 @@
 
 import { hex } from '#proto/bytes.ts';
 import { recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
+import { type HomeNetworks, homeNetworksIn, type WithHome } from '#proto/home-networks.ts';
 import { remembering } from '#proto/known-addresses.ts';
 import { peek } from '#proto/lru.ts';
 import { newScores, scoreAt, setScore, type Threat } from '#proto/threats.ts';
@@ -271,6 +272,7 @@ const judgeWindow = (
   config: MathConfig,
   memory: Memory,
   judgement: Judgement,
+  home: HomeNetworks,
   view: DataView,
   row: number,
   subject: number,
@@ -282,7 +284,7 @@ const judgeWindow = (
   if (spanMs > SPANS_MAX_MS) {
     if (side !== 'source') return;
     noteMinute(memory, view, row);
-    for (const outcome of slowOutcomesOf(view, row)) accuse(judgement, subject, outcome);
+    for (const outcome of slowOutcomesOf(view, row, home)) accuse(judgement, subject, outcome);
     return;
   }
   const place = `${side[0]}${spanMs}`;
@@ -325,7 +327,7 @@ const judgeWindow = (
     }
   }
   if (side === 'source' && spanMs === SPANS_MAX_MS) {
-    for (const outcome of outcomesOf(view, row)) accuse(judgement, subject, outcome);
+    for (const outcome of outcomesOf(view, row, home)) accuse(judgement, subject, outcome);
   }
   const teaching = teaches(view, row);
   settle(config, own, values, atMs, ripe && far, teaching);
@@ -350,7 +352,11 @@ export const accuseHabits = (judgement: Judgement, accusations: readonly Accusat
 export const judge = (
   config: MathConfig,
   memory: Memory,
-  batch: { readonly flows: number; readonly windows: number; readonly aggregates: Uint8Array },
+  batch: WithHome & {
+    readonly flows: number;
+    readonly windows: number;
+    readonly aggregates: Uint8Array;
+  },
 ): Judgement => {
   const subjects = batch.flows + batch.windows;
   const judgement: Judgement = {
@@ -360,8 +366,9 @@ export const judge = (
     charged: [],
   };
   const view = recordsOf(batch.aggregates);
+  const home = homeNetworksIn(batch);
   for (let row = 0; row < batch.windows; row += 1) {
-    judgeWindow(config, memory, judgement, view, row, batch.flows + row);
+    judgeWindow(config, memory, judgement, home, view, row, batch.flows + row);
   }
   return judgement;
 };

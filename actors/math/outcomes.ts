@@ -4,6 +4,7 @@
  * So the engine can score from the first minute on, even for hosts that it has never seen.
  */
 import { repeatedRequests, WINDOW } from '#proto/flow-batch.ts';
+import type { HomeNetworks } from '#proto/home-networks.ts';
 import type { Threat } from '#proto/threats.ts';
 import { isInternal, UNUSED_LIMIT } from '#proto/window.ts';
 
@@ -26,13 +27,13 @@ const WAITING_LIMIT = 140;
 const ONE_PEER_SHARE = 0.8;
 
 /** Whether one external machine talks mostly to one server. Internal proxies, load tests and NATs can look like a flood. */
-const isLoneStranger = (view: DataView, row: number): boolean =>
+const isLoneStranger = (view: DataView, row: number, home: HomeNetworks): boolean =>
   get.clientKinds(view, row) <= 1 &&
   get.topPeerShare(view, row) >= ONE_PEER_SHARE &&
-  !isInternal(view, row);
+  !isInternal(view, row, home);
 
 /** Returns the outcomes that reach their limits in a source window of 10 s. */
-export const outcomesOf = (view: DataView, row: number): readonly Outcome[] => {
+export const outcomesOf = (view: DataView, row: number, home: HomeNetworks): readonly Outcome[] => {
   const failed = get.failedPairs(view, row);
   const answered = Math.max(0, get.flows(view, row) - failed);
   const isEmpty = get.payloadBytes(view, row) === 0;
@@ -52,15 +53,19 @@ export const outcomesOf = (view: DataView, row: number): readonly Outcome[] => {
     },
     {
       ...{ threat: 'dos', feature: 'walk.repeatedRequests', limit: REPEATED_LIMIT },
-      value: repeated > 0 && isLoneStranger(view, row) ? repeated : 0,
+      value: repeated > 0 && isLoneStranger(view, row, home) ? repeated : 0,
     },
   ];
   return outcomes.filter(({ value, limit }) => value >= limit);
 };
 
 /** Like `outcomesOf`, for a window of 60 s. Slow reads do not count, because a downloader that limits its rate reads like that. */
-export const slowOutcomesOf = (view: DataView, row: number): readonly Outcome[] => {
+export const slowOutcomesOf = (
+  view: DataView,
+  row: number,
+  home: HomeNetworks,
+): readonly Outcome[] => {
   const value = get.slowRequests(view, row);
-  if (value < WAITING_LIMIT || !isLoneStranger(view, row)) return [];
+  if (value < WAITING_LIMIT || !isLoneStranger(view, row, home)) return [];
   return [{ threat: 'dos', feature: 'walk.waitingConnections', value, limit: WAITING_LIMIT }];
 };

@@ -8,6 +8,7 @@ import {
   WINDOW,
   windowSide,
 } from '#proto/flow-batch.ts';
+import { type HomeNetworks, homeNetworksIn, type WithHome } from '#proto/home-networks.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
 import { newScores, scoreAt, setScore, type Threat } from '#proto/threats.ts';
 import { isSaid } from './statistics.ts';
@@ -53,7 +54,7 @@ const HALF_SUPPORT_FLOWS = 2;
 /** From this score on a verdict carries its reasons. */
 const EXPLAINED_FROM = 0.5;
 
-export type Batch = {
+export type Batch = WithHome & {
   readonly flows: number;
   readonly windows: number;
   readonly vectors: Uint8Array;
@@ -124,6 +125,7 @@ const note = (
 type Window = {
   readonly view: DataView;
   readonly row: number;
+  readonly home: HomeNetworks;
   readonly side: WindowRule['side'];
   readonly spanMs: number;
   /** The window has so few sources that a flood counts as `dos`. */
@@ -137,9 +139,9 @@ const threatOf = ({ threat }: WindowRule, { isOfFew }: Window): Threat =>
 const rulesOf = ({ windowsBy }: RuleSet, { side, spanMs }: Window): readonly WindowRule[] =>
   windowsBy[side].get(spanMs) ?? [];
 
-const applies = ({ where }: WindowRule, { view, row }: Window): boolean => {
+const applies = ({ where }: WindowRule, { view, row, home }: Window): boolean => {
   for (const { of, atLeast, atMost } of where) {
-    const value = of(view, row);
+    const value = of(view, row, home);
     if (!(value >= atLeast && value <= atMost)) return false;
   }
   return true;
@@ -151,7 +153,7 @@ const unreachedBy = (set: RuleSet, window: Window, threat: Threat): Reason | und
   let nearest: Reason | undefined;
   for (const rule of rulesOf(set, window)) {
     if (threatOf(rule, window) !== threat || !applies(rule, window)) continue;
-    const value = rule.of(window.view, window.row);
+    const value = rule.of(window.view, window.row, window.home);
     if (value >= rule.limit || value / rule.limit <= share) continue;
     share = value / rule.limit;
     nearest = reasonOf(rule, rule.feature, value);
@@ -162,6 +164,7 @@ const unreachedBy = (set: RuleSet, window: Window, threat: Threat): Reason | und
 const judgeWindow = (
   judgement: Judgement,
   set: RuleSet,
+  home: HomeNetworks,
   view: DataView,
   row: number,
   subject: number,
@@ -171,7 +174,7 @@ const judgeWindow = (
   // The peers of a source are its targets.
   const sources = side === 'source' ? 1 : WINDOW.get.distinctPeers(view, row);
   const isOfFew = sources < set.ddosSourcesMin;
-  const window = { view, row, side, spanMs: WINDOW.get.spanMs(view, row), isOfFew };
+  const window = { view, row, home, side, spanMs: WINDOW.get.spanMs(view, row), isOfFew };
   // Logins count too, because a capture of one direction may show only the responses to a host.
   const packets = WINDOW.get.packets(view, row) + WINDOW.get.authSessions(view, row);
   const support = packets / (packets + HALF_SUPPORT_PACKETS);
@@ -180,7 +183,7 @@ const judgeWindow = (
     if (!applies(rule, window)) continue;
     const threat = threatOf(rule, window);
     const trust = isSaid(rule.feature) ? 1 : support;
-    note(judgement, set, subject, threat, rule, rule.feature, rule.of(view, row), trust);
+    note(judgement, set, subject, threat, rule, rule.feature, rule.of(view, row, home), trust);
   }
   // Only windows with a finding are explained to people, so only they are looked at twice.
   for (let at = from; at < findings.length; at += 1) {
@@ -247,8 +250,9 @@ export const evaluate = (set: RuleSet, memory: Memory, batch: Batch): Judgement 
     judgeFlow(judgement, set, memory, columns, row, vectors);
   }
   const aggregates = recordsOf(batch.aggregates);
+  const home = homeNetworksIn(batch);
   for (let row = 0; row < batch.windows; row += 1) {
-    judgeWindow(judgement, set, aggregates, row, batch.flows + row);
+    judgeWindow(judgement, set, home, aggregates, row, batch.flows + row);
   }
   return judgement;
 };

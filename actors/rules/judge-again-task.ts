@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { crypto } from '#native/crypto.ts';
 import { hex } from '#proto/bytes.ts';
 import { recordsOf, WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
+import { homeNetworksOf, withHome } from '#proto/home-networks.ts';
 import { parseIp } from '#proto/ip.ts';
 import type { JsonObject } from '#proto/json.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -75,7 +76,9 @@ export const judgeAgain = (
   if (aggregates === undefined) {
     return err('the evidence was made by an earlier version, which recorded less of the window');
   }
-  const batch = { flows: 0, windows: 1, vectors: NOTHING, columns: NOTHING, aggregates };
+  const named = Array.isArray(facts.homeAddresses) ? facts.homeAddresses.map(String) : [];
+  const home = withHome(homeNetworksOf(named));
+  const batch = { flows: 0, windows: 1, vectors: NOTHING, columns: NOTHING, aggregates, ...home };
   const { scores, confidences, findings } = evaluate(set.value, newMemory(), batch);
   const found = findings.find((one) => one.threat === threat);
   return ok({

@@ -10,6 +10,7 @@ import {
   repeatedRequests,
   WINDOW,
 } from '#proto/flow-batch.ts';
+import type { HomeNetworks } from '#proto/home-networks.ts';
 import { INTRUSIONS, type Intrusion, intrusionsOf } from '#proto/intrusions.ts';
 import { GREETING_PORTS, LINE_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 import {
@@ -23,6 +24,9 @@ import {
   unasked,
 } from '#proto/unsolicited.ts';
 import { isInternal, isPeerInternal, type WindowStatistic } from '#proto/window.ts';
+
+/** What a rule may ask of a window. `home` has the named networks of the site. */
+export type RuleStatistic = (view: DataView, row: number, home: HomeNetworks) => number;
 
 /** `vectors` holds the feature vectors of the whole batch. */
 export type FlowStatistic = (view: DataView, row: number, vectors: Float32Array) => number;
@@ -52,11 +56,11 @@ const silentConnections: WindowStatistic = (view, row) => {
 const LOOP_SHARE_MIN = 0.9;
 
 /** 1 where one internal program opens the connections and closes each again: it waits for the service, or reconnects in a loop. */
-const isLoop: WindowStatistic = (view, row) =>
+const isLoop: RuleStatistic = (view, row, home) =>
   Number(
     get.fin(view, row) >= LOOP_SHARE_MIN * get.handshakes(view, row) &&
       get.topPeerShare(view, row) >= LOOP_SHARE_MIN &&
-      isPeerInternal(view, row),
+      isPeerInternal(view, row, home),
   );
 
 /** A SYN, the last ACK of the handshake, and the ACK of a greeting. */
@@ -120,7 +124,7 @@ const arpMessages: WindowStatistic = (view, row) => {
 };
 
 /** 1 for an internal address, which belongs to a user, a proxy or a NAT. */
-const isInside: WindowStatistic = (view, row) => Number(isInternal(view, row));
+const isInside: RuleStatistic = (view, row, home) => Number(isInternal(view, row, home));
 
 /** Requests that can only be exploit attempts. */
 const EXPLOITS = ['lookups', 'commands', 'traversals', 'queries', 'scripts', 'programs'] as const;
@@ -142,8 +146,8 @@ const intruded: { readonly [name: string]: WindowStatistic } = {
 const PROBES_MIN = 7;
 
 /** 1 if the source needs more requests to count as a flood: its address is internal or shared, or it is probing for exploits. */
-const mayAskMore: WindowStatistic = (view, row) => {
-  const isOfMany = isInside(view, row) === 1 || get.clientKinds(view, row) > 1;
+const mayAskMore: RuleStatistic = (view, row, home) => {
+  const isOfMany = isInside(view, row, home) === 1 || get.clientKinds(view, row) > 1;
   return isOfMany || intruded.exploitSigns!(view, row) >= PROBES_MIN ? 1 : 0;
 };
 
@@ -153,7 +157,7 @@ const CRAFTED: ReadonlySet<string> = new Set(['oddFlags', 'fatalPackets']);
 export const isSaid = (statistic: string): boolean =>
   Object.hasOwn(intruded, statistic) || CRAFTED.has(statistic);
 
-const derived: { readonly [name: string]: WindowStatistic } = {
+const derived: { readonly [name: string]: RuleStatistic } = {
   halfOpen,
   failedShare,
   vainShare,
@@ -247,7 +251,7 @@ const derived: { readonly [name: string]: WindowStatistic } = {
 };
 
 /** Every numeric field of a window record, and the statistics derived from them. */
-export const WINDOW_STATISTICS: ReadonlyMap<string, WindowStatistic> = new Map([
+export const WINDOW_STATISTICS: ReadonlyMap<string, RuleStatistic> = new Map([
   ...Object.entries(get),
   ...Object.entries(derived),
 ]);

@@ -3,13 +3,13 @@ import { parseDocument, visit } from 'yaml';
 import { z } from 'zod';
 import { err, ok, type Result } from '#proto/result.ts';
 import { THREATS } from '#proto/threats.ts';
+import { NETWORK_SPAN_MS, WINDOW_SIDES, WINDOW_SPANS_MS } from '#proto/window.ts';
 import {
-  NETWORK_SPAN_MS,
-  WINDOW_SIDES,
-  WINDOW_SPANS_MS,
-  type WindowStatistic,
-} from '#proto/window.ts';
-import { FLOW_STATISTICS, type FlowStatistic, WINDOW_STATISTICS } from './statistics.ts';
+  FLOW_STATISTICS,
+  type FlowStatistic,
+  type RuleStatistic,
+  WINDOW_STATISTICS,
+} from './statistics.ts';
 
 const name = z
   .string()
@@ -76,8 +76,8 @@ export type Condition<S> = {
 type Parsed = z.output<typeof schema>;
 export type WindowRule = Omit<Parsed['windows'][number], 'where' | 'value'> & {
   readonly feature: string;
-  readonly of: WindowStatistic;
-  readonly where: readonly Condition<WindowStatistic>[];
+  readonly of: RuleStatistic;
+  readonly where: readonly Condition<RuleStatistic>[];
 };
 export type FlowRule = Omit<Parsed['flows'][number], 'where'> & {
   readonly where: readonly Condition<FlowStatistic>[];

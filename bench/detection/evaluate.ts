@@ -1,7 +1,7 @@
 /**
  * Claim: what the product reports of captures and tables of flows that it has never seen.
  *
- *   npm run evaluate -- <folder or file> [-o json] [--page file] [--dates day-first|month-first] [--model name]
+ *   npm run evaluate -- <folder or file> [-o json] [--page file] [--dates day-first|month-first] [--model name] [--home-networks list]
  *
  * The name of a file says what it holds: `<class>__anything.pcap.gz`. Nothing depends on how busy the machine is.
  */
@@ -9,6 +9,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { config as featuresConfig } from '#actors/features/config.ts';
 import { codeOf } from '#actors/telemetry/files.ts';
 import { DATE_ORDERS } from '#actors/telemetry/flows/times.ts';
 import { findingsIn } from './evaluation/findings.ts';
@@ -16,7 +17,7 @@ import { htmlOf } from './evaluation/html.ts';
 import { pageOf } from './evaluation/page.ts';
 
 const USAGE =
-  'usage: npm run evaluate -- <folder or file> [-o json] [--page file] [--dates day-first|month-first] [--model name]';
+  'usage: npm run evaluate -- <folder or file> [-o json] [--page file] [--dates day-first|month-first] [--model name] [--home-networks list]';
 
 /** Git ignores the folder. */
 const PAGE = fileURLToPath(new URL('../../data/evaluation.html', import.meta.url));
@@ -30,6 +31,16 @@ const writePage = (file: string, html: string): void => {
   }
 };
 
+/** Each list is separated by commas. The networks are checked here, because otherwise every file would fail with the same error. */
+const networksIn = (lists: readonly string[]): string[] => {
+  const networks = lists.flatMap((list) => list.split(',')).map((text) => text.trim());
+  const issue = featuresConfig.shape.homeNetworks.safeParse(networks).error?.issues[0];
+  if (issue === undefined) return networks;
+  const [index] = issue.path;
+  const which = typeof index === 'number' ? ` "${networks[index]}"` : '';
+  throw new Error(`--home-networks${which}: ${issue.message}`);
+};
+
 const main = async (): Promise<void> => {
   const { values, positionals } = parseArgs({
     options: {
@@ -37,6 +48,7 @@ const main = async (): Promise<void> => {
       page: { type: 'string' },
       dates: { type: 'string' },
       model: { type: 'string' },
+      'home-networks': { type: 'string', multiple: true },
       help: { type: 'boolean', short: 'h' },
     },
     allowPositionals: true,
@@ -55,7 +67,8 @@ const main = async (): Promise<void> => {
     process.exitCode = 2;
     return;
   }
-  const input = { ml: true, model: values.model, dates };
+  const features = { homeNetworks: networksIn(values['home-networks'] ?? []) };
+  const input = { ml: true, model: values.model, dates, features };
   const findings = await findingsIn(folder, (text) => console.error(text), input);
   // One file that cannot be read is not all files: it has no row, and the exit code says so.
   if (findings.failed > 0) process.exitCode = 1;

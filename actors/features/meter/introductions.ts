@@ -8,10 +8,11 @@ import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, PACKET, QUESTION } from '#proto/flow-batch.ts';
+import { type HomeNetworks, NO_NETWORKS } from '#proto/home-networks.ts';
 import { contextOfName, doubtsOfName } from '#proto/kinds-of-names.ts';
 import { holds, type Lru, newLru, peek, remove, sizeOf, touch } from '#proto/lru.ts';
 import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
-import { isPrivateAt } from '#proto/private-networks.ts';
+import { isLocalAt } from '#proto/private-networks.ts';
 import { hashAddress } from '../windows/sketch.ts';
 import { S } from './state.ts';
 
@@ -47,6 +48,7 @@ const LOST_WITHIN_US = 60e6;
 const FOUND_WITHIN_US = 30e6;
 
 export type Introductions = {
+  readonly home: HomeNetworks;
   /** The networks that names have resolved to, with the DOUBT bits for the kind of name. */
   readonly places: Lru<number, number>;
   /** The CONTEXT bits of the newest name for each network, if that name has any. */
@@ -60,8 +62,8 @@ export type Introductions = {
   cutUs: number;
 };
 
-export const newIntroductions = (): Introductions => ({
-  ...{ places: newLru(), contexts: newLru(), clients: newLru() },
+export const newIntroductions = (home = NO_NETWORKS): Introductions => ({
+  ...{ home, places: newLru(), contexts: newLru(), clients: newLru() },
   ...{ sharers: newLru(), peers: newLru(), cutUs: 0 },
 });
 
@@ -137,14 +139,14 @@ export const hearName = (
 
 /** Records that the sender of the packet at `at` is in a file-sharing network. */
 export const hearSharer = (
-  { sharers, peers, clients }: Introductions,
+  { home, sharers, peers, clients }: Introductions,
   view: DataView,
   at: number,
   timeUs: number,
 ): void => {
   const host = clientAt(view, at + P.source);
   const isInternal =
-    holds(sharers, host) || holds(clients, host) || isPrivateAt(view, at + P.source);
+    holds(sharers, host) || holds(clients, host) || isLocalAt(home, view, at + P.source);
   touch(isInternal ? sharers : peers, host, timeUs, CLIENTS_MAX);
 };
 
@@ -169,11 +171,11 @@ export const doubtsOfPlace = (
   to: number,
   timeUs: number,
 ): number => {
-  const { places, clients, cutUs } = heard;
+  const { home, places, clients, cutUs } = heard;
   const client = clientAt(view, from);
   const shares = hasShared(heard, client, timeUs) ? DOUBT.shares : 0;
   const asked = peek(clients, client);
-  if (asked === undefined || isPrivateAt(view, to)) return shares;
+  if (asked === undefined || isLocalAt(home, view, to)) return shares;
   const isRecent = asked.ownUs > 0 && timeUs - asked.ownUs <= KNOWS_ITSELF_US;
   // Clients cache an answer for up to a day.
   const isCut = cutUs > 0 && Math.abs(timeUs - cutUs) <= DAY_US;
@@ -212,11 +214,11 @@ const { get, set, offset: O, size: FLOW_BYTES } = FLOW;
 const TCP = 6;
 
 /** Adds what is known only when a flow ends: whether its initiator runs a browser, or has looked up its own address meanwhile. */
-export const hearEnd = ({ clients }: Introductions, view: DataView, row: number): void => {
+export const hearEnd = ({ home, clients }: Introductions, view: DataView, row: number): void => {
   const clues = get.clues(view, row);
   if (clues === 0 || get.protocol(view, row) !== TCP) return;
   const client = peek(clients, clientAt(view, row * FLOW_BYTES + O.source));
-  if (client === undefined || isPrivateAt(view, row * FLOW_BYTES + O.destination)) return;
+  if (client === undefined || isLocalAt(home, view, row * FLOW_BYTES + O.destination)) return;
   const doubts = get.doubts(view, row);
   client.isPerson ||= isBrowsing(clues, doubts);
   if (client.isPerson) set.context(view, row, get.context(view, row) | CONTEXT.person);

@@ -16,6 +16,7 @@ import {
   QUESTION,
   TCP_FLAG,
 } from '#proto/flow-batch.ts';
+import type { HomeNetworks } from '#proto/home-networks.ts';
 import { sizeOf } from '#proto/lru.ts';
 import {
   contextOfPlace,
@@ -310,7 +311,7 @@ const meterPacket = (state: State, view: DataView, row: number): boolean => {
   return isNew;
 };
 
-export const createMeter = (config: MeterConfig): Meter => {
+export const createMeter = (config: MeterConfig, home?: HomeNetworks): Meter => {
   const out = newOut();
   const limits: Limits = {
     timeoutUs: config.flowTimeoutMs * 1000,
@@ -320,7 +321,7 @@ export const createMeter = (config: MeterConfig): Meter => {
   };
   const state: State = {
     ...{ table: flowTable(config.flowsMax), limits, out, clockUs: 0, backUs: 0 },
-    introductions: newIntroductions(),
+    introductions: newIntroductions(home),
   };
   return {
     packet: (view, row) => meterPacket(state, view, row),
@@ -337,7 +338,7 @@ export const createMeter = (config: MeterConfig): Meter => {
     reset: () => {
       state.table = flowTable(config.flowsMax);
       state.clockUs = 0;
-      state.introductions = newIntroductions();
+      state.introductions = newIntroductions(home);
       out.full = [];
       clearOut(out);
     },

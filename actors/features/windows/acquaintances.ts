@@ -3,7 +3,8 @@
  * unanswered packets from a known peer count less than those from a stranger. They still count, because an attacker can become a
  * known peer.
  */
-import { haveOnePrefix, isPrivateAt } from '#proto/private-networks.ts';
+import { haveOnePrefix, isLocalAt } from '#proto/private-networks.ts';
+import type { Segment } from './segment.ts';
 import { pairOfEquals } from './sketch.ts';
 
 /** Each set holds four pairs and evicts the oldest, so a single collision never loses a recent pair. */
@@ -25,13 +26,15 @@ const REPORTED_WEIGHT = 1 / 1024;
 /** The weight of a SYN to a service that has answered this client before and is now down. */
 export const RETRY_WEIGHT = 1 / 64;
 
-/** Whether two addresses belong to one site: both are private, or in the same IPv4 /16 or IPv6 /48. */
-export const isOneHouse = (view: DataView, a: number, b: number): boolean =>
-  (isPrivateAt(view, a) && isPrivateAt(view, b)) || haveOnePrefix(view, a, b);
+/** Whether the ends of a packet or flow belong to one site: both are private or named, or they are in the same IPv4 /16 or IPv6 /48. */
+export const isOneHouse = (
+  { home, sourceAt: a, destinationAt: b }: Segment,
+  view: DataView,
+): boolean => (isLocalAt(home, view, a) && isLocalAt(home, view, b)) || haveOnePrefix(view, a, b);
 
-/** The weight of a datagram to a collector. The sender's address is at `from`, and the collector's at `to`. */
-export const collectedWeight = (view: DataView, from: number, to: number): number =>
-  isOneHouse(view, from, to) ? REPORTED_WEIGHT : COLLECTED_WEIGHT;
+/** The weight of a datagram to a collector. */
+export const collectedWeight = (p: Segment, view: DataView): number =>
+  isOneHouse(p, view) ? REPORTED_WEIGHT : COLLECTED_WEIGHT;
 
 export type Acquaintances = { readonly words: Uint32Array };
 

@@ -69,12 +69,12 @@ export const countBot = (
   server: Host,
   turn: Turn,
 ): void => {
-  const { second, payloadBytes, sourceAt, destinationAt } = segment;
+  const { home, second, payloadBytes, sourceAt, destinationAt } = segment;
   const asks = isRequest(turn, payloadBytes);
   if (!asks && !turn.completed) return;
   if (second > client.botSecond) judge(client, second);
   // Internal programs repeat their requests all day.
-  if (asks && client.isRepeater && !isInternalAt(view, sourceAt, destinationAt)) {
+  if (asks && client.isRepeater && !isInternalAt(home, view, sourceAt, destinationAt)) {
     countRepeat(server, second, firstSecond);
   }
   if (asks && client.botPagesLeft > 0) {

@@ -44,15 +44,13 @@ const isStreamUnderWay = (
 /** Unanswered datagrams to a collector, a known peer or a service that has answered before are rarely attacks, and weigh less. */
 export const weightOfEnds = (windows: Windows, view: DataView, turn: Turn): number => {
   const { sourceHash, destinationHash, destinationPort } = windows.segment;
-  const { sourceAt, destinationAt } = windows.segment;
   if (windows.collectorPorts.has(destinationPort)) {
-    return collectedWeight(view, sourceAt, destinationAt);
+    return collectedWeight(windows.segment, view);
   }
   if (isServed(windows, turn, destinationHash, destinationPort)) return RETRY_WEIGHT;
   if (hasCalled(windows, destinationHash, sourceHash)) return CALLED_WEIGHT;
   // A TFTP server responds from another port, and a room of machines boots at once.
-  if (destinationPort === TFTP && isOneHouse(view, sourceAt, destinationAt))
-    return ACQUAINTED_WEIGHT;
+  if (destinationPort === TFTP && isOneHouse(windows.segment, view)) return ACQUAINTED_WEIGHT;
   const known = areKnownPeers(windows);
   return known ? ACQUAINTED_WEIGHT : silenceWeight(windows.border, windows.segment, view);
 };
@@ -104,18 +102,20 @@ export const isAmplified = (
   turn: Turn,
   isUnusual: boolean,
 ): boolean => {
-  const { sourcePort, payloadBytes, sourceAt, destinationAt } = windows.segment;
+  const { home, sourcePort, payloadBytes, sourceAt, destinationAt } = windows.segment;
   if (turn.fromInitiator) return false;
   const asked = windows.connections.words[turn.at + E.bytes]!;
   if (sourcePort === DNS) {
     return (
-      isUnusual && isPacked(payloadBytes, asked) && !isInternalAt(view, destinationAt, sourceAt)
+      isUnusual &&
+      isPacked(payloadBytes, asked) &&
+      !isInternalAt(home, view, destinationAt, sourceAt)
     );
   }
   if (!AMPLIFIERS.has(sourcePort)) return false;
   const isLarge = payloadBytes >= windows.settings.reflectedPayloadBytesMin;
   if (!isLarge || payloadBytes < GROWN_TIMES * asked) return false;
-  return !isInternalAt(view, destinationAt, sourceAt);
+  return !isInternalAt(home, view, destinationAt, sourceAt);
 };
 
 /**
@@ -135,7 +135,7 @@ export const takeBackReflection = (
   if (answerBytes < settings.reflectedPayloadBytesMin) return;
   // In the usual order, `isAmplified` would have counted this response.
   const isLarge = isUnusual && isPacked(answerBytes, segment.payloadBytes);
-  if (isLarge && !isInternalAt(view, segment.sourceAt, segment.destinationAt)) return;
+  if (isLarge && !isInternalAt(segment.home, view, segment.sourceAt, segment.destinationAt)) return;
   const weight = silenceWeight(border, segment, view);
   const ipBytes = answerBytes + segment.ipBytes - segment.payloadBytes;
   for (const host of hosts) {

@@ -1,13 +1,13 @@
 /** Counts the failed attempts of a host, which no scan can avoid. */
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
-import { isPrivateAt } from '#proto/private-networks.ts';
+import { isLocalAt } from '#proto/private-networks.ts';
 import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { E, STATE } from './conversation.ts';
 import { type Host, markFailure, unmarkFailure } from './host.ts';
 import { isCalledByName } from './named-places.ts';
 import { isHalfOfOrdinary, isUnheard } from './one-way.ts';
 import { addFresh } from './round-trips.ts';
-import { hashOfPort } from './segment.ts';
+import { hashOfPort, type Segment } from './segment.ts';
 import { mix, pair } from './sketch.ts';
 import { isWeb, type Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
@@ -67,9 +67,9 @@ const keep = (
   ends: number,
   what: number,
 ): void => {
-  const { second, sourceAt, destinationAt } = windows.segment;
+  const { second } = windows.segment;
   acquaint(windows.services, ends, what, second);
-  if (isOneHouse(view, sourceAt, destinationAt)) acquaint(own, ends, what, second);
+  if (isOneHouse(windows.segment, view)) acquaint(own, ends, what, second);
 };
 
 /** Whether the current datagram comes from a service that has answered its receiver before, so the sensor missed the request. */
@@ -184,25 +184,30 @@ const isPage = (turn: Turn): boolean =>
 const isOfUse = ({ services, segment }: Windows, client: number, port: number): boolean =>
   areAcquainted(services, pair(client, ANY_SERVER), mix(port), segment.second);
 
-/** These replace the hash of a server to mean any private, or any public, peer that shares files or updates. */
+/** These replace the hash of a server to mean any local, or any other, peer that shares files or updates. */
 const SHARER_INSIDE = mix(2 ** 17 + 2);
 const SHARER_OUTSIDE = mix(2 ** 17 + 3);
 /** Lower ports belong to well-known services, and are not used for peer-to-peer sharing. */
 const SHARED_PORT_MIN = 1_024;
 
-const sharerAt = (view: DataView, addressAt: number): number =>
-  isPrivateAt(view, addressAt) ? SHARER_INSIDE : SHARER_OUTSIDE;
+const sharerAt = ({ home }: Segment, view: DataView, addressAt: number): number =>
+  isLocalAt(home, view, addressAt) ? SHARER_INSIDE : SHARER_OUTSIDE;
 
 /** Remembers that a client got a response in a peer-to-peer protocol for files or updates. */
 export const noteSharer = ({ services, segment }: Windows, view: DataView, turn: Turn): void => {
   const { isShared, sourceAt, sourcePort, destinationHash, second } = segment;
   if (!isShared || turn.fromInitiator || sourcePort < SHARED_PORT_MIN) return;
-  acquaint(services, pair(destinationHash, sharerAt(view, sourceAt)), mix(sourcePort), second);
+  acquaint(
+    services,
+    pair(destinationHash, sharerAt(segment, view, sourceAt)),
+    mix(sourcePort),
+    second,
+  );
 };
 
 /**
  * Whether the client uses a peer-to-peer network on this port. It gets lists of peers, half of which are offline. A response from a
- * public peer does not exempt attempts on private addresses.
+ * peer elsewhere does not exempt attempts on local addresses.
  */
 const isAmongSharers = (
   { services, segment }: Windows,
@@ -211,7 +216,7 @@ const isAmongSharers = (
   client: number,
   port: number,
 ): boolean => {
-  const sharer = sharerAt(view, fromInitiator ? segment.destinationAt : segment.sourceAt);
+  const sharer = sharerAt(segment, view, fromInitiator ? segment.destinationAt : segment.sourceAt);
   return areAcquainted(services, pair(client, sharer), mix(port), segment.second);
 };
 
@@ -226,11 +231,11 @@ export const isPassedCheck = (turn: Turn): boolean => turn.withdrawn && turn.isR
 
 /** Whether an external client contacts an internal server. Such a client has no reason to know all servers of the network. */
 const isVisitor = ({ segment }: Windows, view: DataView, turn: Turn): boolean => {
-  const { sourceAt, destinationAt } = segment;
+  const { home, sourceAt, destinationAt } = segment;
   const [client, server] = turn.fromInitiator
     ? [sourceAt, destinationAt]
     : [destinationAt, sourceAt];
-  return isPrivateAt(view, server) && !isPrivateAt(view, client);
+  return isLocalAt(home, view, server) && !isLocalAt(home, view, client);
 };
 
 /** Remembers the service for this client if it has just answered. */
@@ -283,9 +288,7 @@ export const noteLongService = (windows: Windows, view: DataView, turn: Turn): v
 
 /** Collectors and tunnel endpoints never answer. A container host sends such datagrams to all other hosts of its site. */
 const expectsNoAnswer = ({ collectorPorts, segment: p }: Windows, view: DataView): boolean =>
-  p.protocol === UDP &&
-  collectorPorts.has(p.destinationPort) &&
-  isOneHouse(view, p.sourceAt, p.destinationAt);
+  p.protocol === UDP && collectorPorts.has(p.destinationPort) && isOneHouse(p, view);
 
 /** If responses are not captured, a client that continues must have received one. */
 const goesOnUnheard = ({ border, segment }: Windows, view: DataView, turn: Turn): boolean =>

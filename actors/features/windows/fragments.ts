@@ -57,7 +57,7 @@ type Known = {
 };
 
 const weightOfFirst = (known: Known, view: DataView, turn: Turn): number => {
-  const { protocol, sourcePort, sourceAt, destinationAt } = known.segment;
+  const { home, protocol, sourcePort, sourceAt, destinationAt } = known.segment;
   if (protocol === TCP) {
     const state = known.connections.words[turn.at + E.state];
     return state === STATE.complete || state === STATE.midstream ? 0 : 1;
@@ -66,7 +66,7 @@ const weightOfFirst = (known: Known, view: DataView, turn: Turn): number => {
   if (isIcmp(protocol)) return turn.fromInitiator ? PING_WEIGHT : 0;
   // The request for this response may have had a spoofed source.
   const isReflected = !turn.fromInitiator && known.reflectorPorts.has(sourcePort);
-  return isReflected && !isInternalAt(view, destinationAt, sourceAt) ? 1 : 0;
+  return isReflected && !isInternalAt(home, view, destinationAt, sourceAt) ? 1 : 0;
 };
 
 /** Allows for the later fragments of the current packet, which is a first fragment. */

@@ -4,6 +4,7 @@
  */
 import { CONTEXT } from '#proto/context.ts';
 import { FLOW, isServedByMany, WINDOW } from '#proto/flow-batch.ts';
+import type { HomeNetworks } from '#proto/home-networks.ts';
 import { isInternal } from '#proto/window.ts';
 import { isBystander, isSpared } from './bystanders.ts';
 import type { Host } from './host.ts';
@@ -14,6 +15,7 @@ import { hashAddress } from './sketch.ts';
 type Known = {
   readonly sources: HostTable;
   readonly destinations: HostTable;
+  readonly segment: { readonly home: HomeNetworks };
   readonly second: number;
 };
 
@@ -48,24 +50,24 @@ const FAILED_PER_OPEN_MAX = 4;
 const FAILED_PORTS_MAX = 300;
 
 /** Whether this may be the first round of an internal health checker, which finds many more open ports than a scanner does. */
-const mayBeFirstChecks = (view: DataView, row: number): boolean => {
+const mayBeFirstChecks = (view: DataView, row: number, home: HomeNetworks): boolean => {
   const { probes, distinctPorts, failedPorts, failedPairs } = WINDOW.get;
   const failed = failedPairs(view, row);
   const open = Math.min(probes(view, row), distinctPorts(view, row) - failedPorts(view, row));
   if (open < OPEN_PORTS_MIN || failed > FAILED_PORTS_MAX) return false;
-  return FAILED_PER_OPEN_MAX * open >= failed && isInternal(view, row);
+  return FAILED_PER_OPEN_MAX * open >= failed && isInternal(view, row, home);
 };
 
 /** Completed probes prove a scanner's address. A health checker makes them all day, so its failed attempts may be spoofed. */
 const hasUnprovenFailures = (
+  { second, segment }: Known,
   source: Host,
-  second: number,
   view: DataView,
   row: number,
 ): boolean => {
   if (WINDOW.get.failedPairs(view, row) === 0) return false;
   const isChecker = source.checkerSecond > 0 && second - source.checkerSecond <= CHECKER_FOR_S;
-  return isChecker || mayBeFirstChecks(view, row);
+  return isChecker || mayBeFirstChecks(view, row, segment.home);
 };
 
 const describeSource = (source: Host, second: number, view: DataView, row: number): void => {
@@ -80,7 +82,7 @@ export const describeWindow = (known: Known, host: Host, view: DataView, row: nu
   if (host.side === 'source') {
     if (isServedByMany(view, row)) host.busySecond = second;
     if (showsHealthChecks(view, row)) host.checkerSecond = second;
-    if (hasUnprovenFailures(host, second, view, row)) WINDOW.set.forgeableSource(view, row, 1);
+    if (hasUnprovenFailures(known, host, view, row)) WINDOW.set.forgeableSource(view, row, 1);
     // This uses what long windows have shown, because a short window has too few peers to reveal a shared address.
     describeSource(host, second, view, row);
     if (isSpared(destinations, second, view, row)) WINDOW.address.topPeer(view, row).fill(0);

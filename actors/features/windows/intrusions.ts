@@ -1,7 +1,7 @@
 /** Attributes exploits, and what their victims do next, to the host that is responsible. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { intrusionCode } from '#proto/intrusions.ts';
-import { isPrivateAt } from '#proto/private-networks.ts';
+import { isLocalAt } from '#proto/private-networks.ts';
 import { expose } from './exposed.ts';
 import { areKnownPeers } from './failures.ts';
 import type { Host } from './host.ts';
@@ -28,8 +28,8 @@ const CALLOUTS = intrusionCode('callouts');
 
 /** A response with command output shows that the client ran a command. External servers can fake that to internal clients. */
 const blameClient = (windows: Windows, view: DataView): void => {
-  const { sourceHash, sourceAt, destinationHash, destinationAt, second } = windows.segment;
-  if (isPrivateAt(view, destinationAt) && !isPrivateAt(view, sourceAt)) return;
+  const { home, sourceHash, sourceAt, destinationHash, destinationAt, second } = windows.segment;
+  if (isLocalAt(home, view, destinationAt) && !isLocalAt(home, view, sourceAt)) return;
   const client = open(windows, 'source', destinationHash, view, destinationAt);
   blame(client, COMMANDS, sourceHash, second);
   blame(open(windows, 'destination', sourceHash, view, sourceAt), COMMANDS, sourceHash, second);

@@ -23,10 +23,10 @@ export const openPool = (windows: Windows): Host | undefined =>
 
 /** Counts one of the first packets of a sender, which may have just leased its address. */
 export const noteArrival = (windows: Windows, view: DataView): void => {
-  const { protocol, sourcePort, destinationPort, sourceAt } = windows.segment;
+  const { home, protocol, sourcePort, destinationPort, sourceAt } = windows.segment;
   const isDhcp =
     protocol === UDP && (destinationPort === DHCP_SERVER || sourcePort === DHCP_CLIENT);
-  if (isDhcp || !isOwnAt(windows.uplinks, view, sourceAt)) return;
+  if (isDhcp || !isOwnAt(windows.uplinks, home, view, sourceAt)) return;
   // Nothing is counted unless there have been DHCP requests.
   if (find(windows.destinations, BROADCAST_HASH, BROADCAST, 0) === undefined) return;
   const pool = openPool(windows);

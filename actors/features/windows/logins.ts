@@ -77,7 +77,7 @@ export const failedSessions = (windows: Windows, view: DataView, turn: Turn): nu
   if (isTold(windows)) return 0;
   if (port === FTP && haveTransferred(windows)) return 0;
   const isQuick = (port === SSH || turn.speech === SPEECH.ssh) && turn.seconds === 0;
-  return isQuick && isOneHouse(view, p.sourceAt, p.destinationAt) ? PROGRAM_WEIGHT : 1;
+  return isQuick && isOneHouse(p, view) ? PROGRAM_WEIGHT : 1;
 };
 
 /** The weight of a failed session as a password guess. Each try takes a session, and people need a while between tries. */
@@ -128,9 +128,9 @@ export const noteWork = (
   const works = isDatabase && turn.answerBytes >= LOGGED_IN_BYTES_MIN && turn.refusals === 0;
   const isIn = isAdmitted(windows, turn) && !isFailedLogin(windows, turn, port);
   if (!works && !isIn) return;
-  const { sourceAt, destinationAt, sourceHash, destinationHash, second } = windows.segment;
+  const { sourceHash, destinationHash, second } = windows.segment;
   // An external client's session without a rejection may have been anonymous, unless it was SSH.
-  if (turn.speech !== SPEECH.ssh && !isOneHouse(view, sourceAt, destinationAt)) return;
+  if (turn.speech !== SPEECH.ssh && !isOneHouse(windows.segment, view)) return;
   const ends = pairOfEquals(sourceHash, destinationHash);
   if (works) acquaint(windows.ownCalls, ends, workedAt(port), second);
   acquaint(windows.ownCalls, ends, admittedAt(port), second);

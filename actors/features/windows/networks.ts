@@ -3,6 +3,7 @@
  * once a second from the records of its hosts, which costs single packets nothing.
  */
 import { hex } from '#proto/bytes.ts';
+import type { HomeNetworks } from '#proto/home-networks.ts';
 import { remembering } from '#proto/known-addresses.ts';
 import { halfOpen, isFlood, unasked } from '#proto/unsolicited.ts';
 import {
@@ -30,21 +31,27 @@ const isListening = (view: DataView, row: number): boolean =>
   get.unansweredUdp(view, row) >= unasked(view, row) / 2 &&
   Math.max(get.distinctPeers(view, row), get.flows(view, row)) <= STREAMS_MAX;
 
-const isFlooded = (view: DataView, row: number): boolean =>
+const isFlooded = (view: DataView, row: number, home: HomeNetworks): boolean =>
   get.spanMs(view, row) === NETWORK_SPAN_MS &&
   windowSide(view, row) === 'destination' &&
   unasked(view, row) >= Math.max(UNASKED_MIN, UNASKED_SHARE_MIN * get.packets(view, row)) &&
   isFlood(view, row) === 1 &&
   // The members of a cluster probe each other all the time, and keep doing so when some of them are down.
-  !isPeerInternal(view, row) &&
+  !isPeerInternal(view, row, home) &&
   !isListening(view, row);
 
 const networkAt = remembering((host) => hex(networkOf(host).address));
 
 /** For each network with many flooded hosts, their rows among the records of one second. */
-export const floodedNetworks = (view: DataView, firstRow: number, endRow: number): number[][] => {
+export const floodedNetworks = (
+  home: HomeNetworks,
+  view: DataView,
+  firstRow: number,
+  endRow: number,
+): number[][] => {
   const flooded: number[] = [];
-  for (let row = firstRow; row < endRow; row += 1) if (isFlooded(view, row)) flooded.push(row);
+  for (let row = firstRow; row < endRow; row += 1)
+    if (isFlooded(view, row, home)) flooded.push(row);
   if (flooded.length < HOSTS_MIN) return [];
   const networks = Map.groupBy(flooded, (row) => networkAt(view, row * size + offset.address));
   return [...networks.values()].filter((rows) => rows.length >= HOSTS_MIN);

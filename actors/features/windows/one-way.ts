@@ -30,8 +30,7 @@ const PAIRS_MIN = 32;
 /** One-sided connections can be forged, but an attacker cannot hide the handshakes of other hosts from the sensor. */
 const SILENT_MIN_S = 60;
 
-const crosses = ({ sourceAt, destinationAt }: Segment, view: DataView): boolean =>
-  !isOneHouse(view, sourceAt, destinationAt);
+const crosses = (p: Segment, view: DataView): boolean => !isOneHouse(p, view);
 
 /** Follows the beginnings of TCP conversations. */
 export const watchBorder = (border: Border, p: Segment, turn: Turn, view: DataView): void => {

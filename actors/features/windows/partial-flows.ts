@@ -44,14 +44,14 @@ export const countPartial = (
   row: number,
   receiver: Host,
 ): void => {
-  const { protocol, sourceAt, destinationAt } = windows.segment;
+  const { protocol } = windows.segment;
   const marks = FLOW.get.marks(view, row);
   if (protocol === UDP && shareOf(marks) > 0) {
     plus(receiver, C.unansweredUdp, shareOf(marks) * weightOfDatagram(windows));
   }
   if (protocol !== TCP || (marks & FLOW_MARK.sampled) === 0) return;
   // A sample does not show which hosts were clients before, and internal clients keep retrying a service that restarts.
-  const weight = isOneHouse(view, sourceAt, destinationAt) ? ACQUAINTED_WEIGHT : 1;
+  const weight = isOneHouse(windows.segment, view) ? ACQUAINTED_WEIGHT : 1;
   plus(receiver, C.synOnly, flowHandshake(view, row) === 'syn' ? weight : GOES_ON_WEIGHT);
 };
 

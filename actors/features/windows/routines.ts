@@ -113,7 +113,7 @@ export const noteFleet = (
   view: DataView,
   turn: Turn,
 ): void => {
-  if (!isUse(p, turn) || !isOneHouse(view, p.sourceAt, p.destinationAt)) return;
+  if (!isUse(p, turn) || !isOneHouse(p, view)) return;
   const client = turn.fromInitiator ? p.sourceHash : p.destinationHash;
   const portHash = hashOfPort(p.protocol, turn.fromInitiator ? p.destinationPort : p.sourcePort);
   const [ends, member] = [pairOfEquals(p.sourceHash, p.destinationHash), portHash ^ IN_FLEET];
@@ -142,7 +142,7 @@ const isOfFleet = (words: Uint32Array, p: Segment, view: DataView): boolean => {
   const print = fleetOf(p.sourceHash, hashOfPort(p.protocol, p.destinationPort));
   const at = placeOf(words, print);
   if (!isCurrent(words, at, print, p.second) || words[at + E.rounds] === 0) return false;
-  if (!isOneHouse(view, p.sourceAt, p.destinationAt)) return false;
+  if (!isOneHouse(p, view)) return false;
   words[at + E.rounds] = words[at + E.rounds]! - 1;
   return true;
 };
@@ -172,7 +172,7 @@ export const followRoutine = (known: Known, view: DataView, turn: Turn): boolean
   const isOpening = turn.attempt || turn.refused || turn.withdrawn;
   if (!isOpening && (p.tcpFlags & TCP_FLAG.syn) === 0) return false;
   const clientAt = ahead ? p.sourceAt : p.destinationAt;
-  if (!isInternalAt(view, clientAt, ahead ? p.destinationAt : p.sourceAt)) return false;
+  if (!isInternalAt(p.home, view, clientAt, ahead ? p.destinationAt : p.sourceAt)) return false;
   const ends = endsOf(p, ahead);
   const portHash = portHashOf(p, ahead);
   // Most attempts go to a service that has answered before, where failures are exempt anyway. Only half-open checks matter there.

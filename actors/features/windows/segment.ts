@@ -1,10 +1,13 @@
 /** One packet as the windows see it: read once from its record, and written over by the next one. */
 import { DOUBT } from '#proto/doubts.ts';
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
+import { type HomeNetworks, NO_NETWORKS } from '#proto/home-networks.ts';
 import { isEchoRequest } from '#proto/ip.ts';
 import { hashAddress, mix } from './sketch.ts';
 
 export type Segment = {
+  /** The named networks of the site, which are the same for all packets. */
+  readonly home: HomeNetworks;
   /** The offsets of the addresses in the batch of records. */
   sourceAt: number;
   destinationAt: number;
@@ -43,7 +46,8 @@ export type Segment = {
   second: number;
 };
 
-export const newSegment = (): Segment => ({
+export const newSegment = (home = NO_NETWORKS): Segment => ({
+  home,
   sourceAt: 0,
   destinationAt: 0,
   sourceHash: 0,

@@ -51,7 +51,7 @@ const weightOfStream = ({ segment: p }: Windows, view: DataView, facts: Facts): 
   const isAgreed = Math.min(p.sourcePort, p.destinationPort) >= STREAM_PORT_MIN;
   const isSteady = facts.seconds >= STREAM_MIN_S && facts.perSecond >= STREAM_PER_SECOND_MIN;
   if (!facts.isOpenUntold || !isAgreed || !isSteady) return 1;
-  return isOneHouse(view, p.sourceAt, p.destinationAt) ? CALLED_WEIGHT : ACQUAINTED_WEIGHT;
+  return isOneHouse(p, view) ? CALLED_WEIGHT : ACQUAINTED_WEIGHT;
 };
 
 /** The packets per second of the current flow that count as unanswered. */

@@ -1,11 +1,12 @@
 /**
  * Detects an outage of the Internet uplink. Every host then fails to reach dozens of servers and looks like a scanner, but no
  * external host answers anybody. Private addresses share one uplink, and each public network of the site has its own, because IPv6
- * often fails while IPv4 works.
+ * often fails while IPv4 works. The named networks have one for each IP version.
  */
+import { type HomeNetworks, isNamedAt } from '#proto/home-networks.ts';
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { isTranslatedAt } from '#proto/nat64.ts';
-import { isPrivateAt } from '#proto/private-networks.ts';
+import { isLocalAt, isPrivateAt } from '#proto/private-networks.ts';
 import { countBits } from './answer-sizes.ts';
 import type { Segment } from './segment.ts';
 import { mix, pair } from './sketch.ts';
@@ -20,7 +21,7 @@ type Uplink = {
 
 export type Uplinks = {
   readonly ofPrivate: Uplink;
-  /** By `prefixAt`. */
+  /** By `uplinkKeyAt`. */
   readonly ofPublic: Lru<number, Uplink>;
   /** Public networks that many distant ranges have tried to reach, as they do with the site's servers. */
   readonly visited: Lru<number, true>;
@@ -57,6 +58,14 @@ const prefixAt = (view: DataView, at: number): number =>
     ? view.getUint16(at + 12)
     : view.getUint32(at) * 2 ** 16 + view.getUint16(at + 4);
 
+const NAMED_V4 = -1;
+const NAMED_V6 = -2;
+
+const uplinkKeyAt = (home: HomeNetworks, view: DataView, at: number): number => {
+  if (!isNamedAt(home, view, at)) return prefixAt(view, at);
+  return endsInV4At(view, at) ? NAMED_V4 : NAMED_V6;
+};
+
 /** The bit for an address's IPv4 /12 or IPv6 /28. These are so wide that a scan of one large site stays within a few of them. */
 const rangeBitAt = (view: DataView, at: number): number =>
   1 << (mix((endsInV4At(view, at) ? view.getUint16(at + 12) : view.getUint32(at)) >>> 4) & 31);
@@ -76,8 +85,12 @@ const reachesFar = (
 };
 
 /** Whether the address at `at` is known to be one of the site's. */
-export const isOwnAt = ({ ofPublic }: Uplinks, view: DataView, at: number): boolean =>
-  isPrivateAt(view, at) || holds(ofPublic, prefixAt(view, at));
+export const isOwnAt = (
+  { ofPublic }: Uplinks,
+  home: HomeNetworks,
+  view: DataView,
+  at: number,
+): boolean => isLocalAt(home, view, at) || holds(ofPublic, prefixAt(view, at));
 
 /** Notes a conversation between public addresses. Returns whether its responder's network is visited from everywhere. */
 const isVisited = (uplinks: Uplinks, view: DataView, from: number, to: number): boolean => {
@@ -92,18 +105,20 @@ const isVisited = (uplinks: Uplinks, view: DataView, from: number, to: number): 
 /** The uplink that a conversation passes on its way out, or undefined if it is not known to leave the site. */
 const uplinkOf = (
   uplinks: Uplinks,
+  home: HomeNetworks,
   view: DataView,
   from: number,
   to: number,
 ): Uplink | undefined => {
-  if (isOwnAt(uplinks, view, to)) return undefined;
+  if (isOwnAt(uplinks, home, view, to)) return undefined;
   if (isPrivateAt(view, from)) return uplinks.ofPrivate;
+  const network = uplinkKeyAt(home, view, from);
+  const isNamed = network < 0;
   // A provider has many ranges, so whoever scans them all reaches far too. But these ranges are known as own or as visited.
-  if (isVisited(uplinks, view, from, to)) return undefined;
+  if (!isNamed && isVisited(uplinks, view, from, to)) return undefined;
   const { ofPublic } = uplinks;
-  const network = prefixAt(view, from);
   const known = peek(ofPublic, network);
-  if (known === undefined && !reachesFar(uplinks, network, view, to)) return undefined;
+  if (known === undefined && !isNamed && !reachesFar(uplinks, network, view, to)) return undefined;
   const uplink = known ?? newUplink();
   touch(ofPublic, network, uplink, NETWORKS_MAX);
   return uplink;
@@ -121,7 +136,7 @@ const noteWorking = (uplink: Uplink, second: number): void => {
  */
 export const isCutOff = (
   uplinks: Uplinks,
-  { second, sourceHash, sourceAt, destinationAt }: Segment,
+  { home, second, sourceHash, sourceAt, destinationAt }: Segment,
   turn: Turn,
   view: DataView,
 ): boolean => {
@@ -129,10 +144,11 @@ export const isCutOff = (
   const to = turn.fromInitiator ? destinationAt : sourceAt;
   if (turn.completed) {
     // Servers seldom call out, but their visitors show that the uplink works.
-    const inbound = peek(uplinks.ofPublic, prefixAt(view, to));
-    if (inbound !== undefined && !isOwnAt(uplinks, view, from)) noteWorking(inbound, second);
+    const inbound = peek(uplinks.ofPublic, uplinkKeyAt(home, view, to));
+    if (inbound !== undefined && !isOwnAt(uplinks, home, view, from)) noteWorking(inbound, second);
   }
-  const uplink = turn.attempt || turn.answered ? uplinkOf(uplinks, view, from, to) : undefined;
+  const uplink =
+    turn.attempt || turn.answered ? uplinkOf(uplinks, home, view, from, to) : undefined;
   if (uplink === undefined) return false;
   if (turn.answered) {
     noteWorking(uplink, second);

@@ -4,6 +4,7 @@
  * after 32, 64, 128 ... packets, so that a flood is seen while it grows.
  */
 import { LOGIN_DOUBT, WINDOW, WINDOWS_MAX, type WindowSide } from '#proto/flow-batch.ts';
+import type { HomeNetworks } from '#proto/home-networks.ts';
 import { type Acquaintances, newAcquaintances } from './acquaintances.ts';
 import { clearConnections, newConnections } from './connections.ts';
 import type { Connections } from './conversation.ts';
@@ -113,7 +114,7 @@ export type Windows = {
   readonly entropies: Entropies;
 };
 
-export const createWindows = (settings: WindowSettings): Windows => {
+export const createWindows = (settings: WindowSettings, home?: HomeNetworks): Windows => {
   const pending = new Uint8Array(PENDING_MAX * WINDOW.size);
   return {
     settings,
@@ -133,7 +134,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     uplinks: newUplinks(),
     border: newBorder(),
     exposed: new Map(),
-    segment: newSegment(),
+    segment: newSegment(home),
     moment: { timeUs: 0, second: 0 },
     sums: newSums(),
     history: [],
@@ -249,7 +250,7 @@ const emit = (windows: Windows, host: Host, early: boolean, nowUs: number): void
  * in the next second too, even if it is silent then.
  */
 const closeSecond = (windows: Windows, nowUs = Number.POSITIVE_INFINITY): void => {
-  const { dirty } = windows;
+  const { dirty, pendingView, segment } = windows;
   const firstRow = windows.pendingCount;
   let kept = 0;
   for (const host of dirty) {
@@ -259,9 +260,9 @@ const closeSecond = (windows: Windows, nowUs = Number.POSITIVE_INFINITY): void =
     if (host.dirty) dirty[kept++] = host;
   }
   dirty.length = kept;
-  for (const rows of floodedNetworks(windows.pendingView, firstRow, windows.pendingCount)) {
+  for (const rows of floodedNetworks(segment.home, pendingView, firstRow, windows.pendingCount)) {
     if (windows.pendingCount >= PENDING_MAX) windows.dropped += 1;
-    else writeNetwork(windows.pendingView, windows.pendingCount++, rows);
+    else writeNetwork(pendingView, windows.pendingCount++, rows);
   }
 };
 

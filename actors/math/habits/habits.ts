@@ -265,13 +265,13 @@ const judgeOutside = (
 
 /** Checks a connection from an external host to an internal one. */
 const judgeStranger = (
-  { hosts, takings }: Habits,
+  { home, hosts, takings }: Habits,
   contact: Contact,
   subject: number,
 ): Accusation[] => {
   const { target, beganS } = contact;
   if (holds(hosts.known, target)) noteRole(hostAt(hosts, target, beganS), 'isCalled');
-  const bytes = takeAway(takings, contact);
+  const bytes = takeAway(takings, home.named, contact);
   if (bytes === undefined) return [];
   return [{ subject, threat: 'data_exfil', reasons: ofTaking(bytes), about: 'both' }];
 };

@@ -1,13 +1,14 @@
 /**
- * Which addresses belong to the monitored network. Private ones do, and so do public ones whose network talks to many others.
+ * Which addresses belong to the monitored network. Private and named ones do, and so do others whose network talks to many others.
  * Wherever the sensor is, one end of nearly every conversation is local, so an external network is seen talking to hardly any other.
  */
 
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
+import { type HomeNetworks, isNamed, NO_NETWORKS } from '#proto/home-networks.ts';
 import type { Address } from '#proto/ip.ts';
 import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { endsInV4 } from '#proto/nat64.ts';
-import { isPrivate } from '#proto/private-networks.ts';
+import { isLocal, isPrivate } from '#proto/private-networks.ts';
 import { MARK_LASTS_S } from './hosts.ts';
 
 const NETWORKS_MAX = 2_048;
@@ -15,6 +16,8 @@ const NETWORKS_MAX = 2_048;
 const OTHERS_MIN = 24;
 
 export type Home = {
+  /** The networks that the current batch names. Each batch replaces them, so the saved ones have no effect. */
+  named: HomeNetworks;
   /** Networks with which each public network has talked, up to OTHERS_MIN of them, the latest last. */
   readonly networks: Lru<string, string[]>;
   /** In the same order, when it last did so, in watched time, s. */
@@ -23,7 +26,12 @@ export type Home = {
   readonly controllers: Lru<string, number>;
 };
 
-export const newHome = (): Home => ({ networks: newLru(), metS: newLru(), controllers: newLru() });
+export const newHome = (): Home => ({
+  named: NO_NETWORKS,
+  networks: newLru(),
+  metS: newLru(),
+  controllers: newLru(),
+});
 
 /** A cache of the names of the 65,536 IPv4 networks, which are needed several times per flow. */
 const v4Names: (string | undefined)[] = new Array(65_536).fill(undefined);
@@ -58,8 +66,8 @@ const meet = ({ networks, metS }: Home, network: string, other: string, nowS: nu
   touch(networks, network, others, NETWORKS_MAX);
 };
 
-export const isHome = ({ networks }: Home, address: Address): boolean =>
-  isPrivate(address) || (peek(networks, networkOf(address))?.length ?? 0) >= OTHERS_MIN;
+export const isHome = ({ named, networks }: Home, address: Address): boolean =>
+  isLocal(named, address) || (peek(networks, networkOf(address))?.length ?? 0) >= OTHERS_MIN;
 
 /** This is less than a day, so that a server is not seen talking to many prefixes of a site that gets a new one each night. */
 const LATELY_S = 6 * 3_600;
@@ -80,8 +88,9 @@ export const acquaint = (home: Home, a: Address, b: Address, nowS: number): void
   if (isPrivate(a) || isPrivate(b)) return;
   const [own, other] = [networkOf(a), networkOf(b)];
   if (own === other) return;
-  meet(home, own, other, nowS);
-  meet(home, other, own, nowS);
+  // A popular server talks to all networks of a large site, and that must not make it local.
+  if (!isNamed(home.named, b)) meet(home, own, other, nowS);
+  if (!isNamed(home.named, a)) meet(home, other, own, nowS);
 };
 
 /** Flows with these marks do not show reliably who initiated them and how they ended. */

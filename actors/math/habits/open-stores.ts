@@ -5,7 +5,8 @@
 
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
-import { isPrivate } from '#proto/private-networks.ts';
+import type { HomeNetworks } from '#proto/home-networks.ts';
+import { isLocal, isPrivate } from '#proto/private-networks.ts';
 import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
@@ -27,9 +28,15 @@ export const TAKEN_BYTES = 1e6;
 const TIMES_MORE = 10;
 
 /** For an inbound contact, returns the bytes that the external host has read, if they reach the limit. */
-export const takeAway = (takings: Takings, contact: Contact): number | undefined => {
+export const takeAway = (
+  takings: Takings,
+  home: HomeNetworks,
+  contact: Contact,
+): number | undefined => {
   const { source, target, to, toPort, clues, doubts, beganS, upBytes, downBytes } = contact;
-  if (!STORES.has(toPort) || !isPrivate(to) || !(downBytes > 0)) return undefined;
+  if (!STORES.has(toPort) || !(downBytes > 0)) return undefined;
+  // Universities and hosting providers run public mirrors with rsync in their own networks.
+  if (!(toPort === RSYNC ? isPrivate(to) : isLocal(home, to))) return undefined;
   const isAsked = toPort === RSYNC && (doubts & DOUBT.stated) !== 0;
   if ((clues & CLUE.hello) !== 0 || isAsked) return undefined;
   const key = `${source}${target}`;

@@ -4,6 +4,7 @@
  */
 
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
+import type { HomeNetworks } from '#proto/home-networks.ts';
 import { pairDigitsAt } from '#proto/known-addresses.ts';
 import { holds } from '#proto/lru.ts';
 import { isInternalAt } from '#proto/private-networks.ts';
@@ -41,6 +42,7 @@ const { get, size, offset } = FLOW;
 /** Returns the number of ports that the source failed to reach on this target within an hour, if it reaches the limit. */
 export const tryPort = (
   { pairs }: InVain,
+  home: HomeNetworks,
   view: DataView,
   row: number,
   vectors: Float32Array,
@@ -49,7 +51,8 @@ export const tryPort = (
   if (get.protocol(view, row) !== TCP || port > PORT_MAX || port === 0) return undefined;
   if ((get.marks(view, row) & UNUSABLE) !== 0 || !isAttempt(view, row, vectors)) return undefined;
   const isServed = flowHandshake(view, row) === 'complete';
-  const key = pairDigitsAt(view, row * size + offset.source);
+  const at = row * size;
+  const key = pairDigitsAt(view, at + offset.source);
   // Most pairs of hosts have no failures, and need no entry.
   if (isServed && !holds(pairs.settled, key) && !holds(pairs.fresh, key)) return undefined;
   const atS = get.firstUs(view, row) / 1e6;
@@ -70,7 +73,7 @@ export const tryPort = (
   if (isServed || asked.failed.length < 2) return undefined;
   settleAt(pairs, key);
   // An internal monitor keeps trying the same dead ports, which tells it nothing new.
-  const isInside = isInternalAt(view, row * size + offset.source, row * size + offset.destination);
+  const isInside = isInternalAt(home, view, at + offset.source, at + offset.destination);
   if (isInside && !isNew) return undefined;
   // A port that also accepted a connection does not count, because its service was only down for a while.
   const failed = asked.failed.filter(

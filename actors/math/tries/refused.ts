@@ -4,6 +4,7 @@
  */
 
 import { WINDOW } from '#proto/flow-batch.ts';
+import type { HomeNetworks } from '#proto/home-networks.ts';
 import { type Lru, peek } from '#proto/lru.ts';
 import { isPeerInternal } from '#proto/window.ts';
 import type { Contact } from '../habits/contact.ts';
@@ -36,6 +37,7 @@ export type Herd = { readonly logins: number; readonly callers: number };
 /** Adds the server window in `row`, and returns the counts for the hour if they indicate distributed guessing. */
 export const besiege = (
   refused: Refused,
+  home: HomeNetworks,
   view: DataView,
   row: number,
   hostsMax: number,
@@ -51,5 +53,5 @@ export const besiege = (
   if (logins < HERD_LOGINS || callers < HERD_MIN) return undefined;
   if (logins < REFUSED_SHARE_MIN * besieged.sessions) return undefined;
   // If the busiest client is internal, it is left to the detectors that name a single source.
-  return isPeerInternal(view, row) ? undefined : { logins, callers };
+  return isPeerInternal(view, row, home) ? undefined : { logins, callers };
 };

@@ -6,7 +6,7 @@
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import { newLru } from '#proto/lru.ts';
-import { isPrivate, isPrivateAt } from '#proto/private-networks.ts';
+import { isLocal, isLocalAt } from '#proto/private-networks.ts';
 import type { MathConfig } from '../config.ts';
 import { watchedNow } from '../habits/clock.ts';
 import { type Contact, contactOf } from '../habits/contact.ts';
@@ -114,7 +114,7 @@ const judgeContact = (tries: Tries, known: Known, contact: Contact): Judged | un
     const { sessions, sessionsMin } = repeated;
     return accused('brute_force', 'both', reason('alikeSessions', sessions, sessionsMin));
   }
-  return isPrivate(contact.from) ? judgeDomain(tries, known, contact) : undefined;
+  return isLocal(home.named, contact.from) ? judgeDomain(tries, known, contact) : undefined;
 };
 
 const TCP = 6;
@@ -127,10 +127,10 @@ const PORTS_INSIDE: ReadonlySet<number> = new Set([
   ...SESSION_PORTS,
 ]);
 
-const isOfInterest = (columns: DataView, row: number): boolean =>
+const isOfInterest = ({ home }: Known, columns: DataView, row: number): boolean =>
   PORTS_INSIDE.has(FLOW.get.destinationPort(columns, row)) ||
   (FLOW.get.doubts(columns, row) & DOUBT.bindsCopies) !== 0 ||
-  !isPrivateAt(columns, row * FLOW.size + FLOW.offset.source);
+  !isLocalAt(home.named, columns, row * FLOW.size + FLOW.offset.source);
 
 const judgeFlows = (tries: Tries, known: Known, batch: Batch): Accusation[] => {
   const vectors = floatsOf(batch.vectors);
@@ -138,13 +138,13 @@ const judgeFlows = (tries: Tries, known: Known, batch: Batch): Accusation[] => {
   const accusations: Accusation[] = [];
   for (let subject = 0; subject < batch.flows; subject += 1) {
     if (FLOW.get.protocol(columns, subject) !== TCP) continue;
-    const ports = tryPort(tries.inVain, columns, subject, vectors);
+    const ports = tryPort(tries.inVain, known.home.named, columns, subject, vectors);
     if (ports !== undefined) {
       const reasons = reason('portsInVain', ports, PORTS_IN_VAIN);
       accusations.push({ subject, ...accused('port_scan', 'both', reasons) });
       continue;
     }
-    if (!isOfInterest(columns, subject)) continue;
+    if (!isOfInterest(known, columns, subject)) continue;
     const contact = contactOf(columns, subject, vectors);
     const judged = contact && judgeContact(tries, known, contact);
     if (judged !== undefined) accusations.push({ subject, ...judged });
@@ -155,6 +155,7 @@ const judgeFlows = (tries: Tries, known: Known, batch: Batch): Accusation[] => {
 /** Counts a window's failed logins, and flags the window if a count reaches its limit. */
 const judgeLogins = (
   tries: Tries,
+  { home }: Known,
   view: DataView,
   row: number,
   hostsMax: number,
@@ -165,7 +166,7 @@ const judgeLogins = (
     if (logins === undefined) return undefined;
     return accused('brute_force', 'both', reason('persistentLogins', logins, PERSISTENT_LOGINS));
   }
-  const herd = besiege(tries.refused, view, row, hostsMax);
+  const herd = besiege(tries.refused, home.named, view, row, hostsMax);
   if (herd === undefined) return undefined;
   return accused(
     'brute_force',
@@ -186,7 +187,7 @@ export const judgeTries = (
   const view = recordsOf(batch.aggregates);
   for (let row = 0; row < batch.windows; row += 1) {
     const surge = judgeSurge(tries.surges, known.home, view, row, habitHostsMax);
-    const judged = judgeLogins(tries, view, row, habitHostsMax) ?? surge;
+    const judged = judgeLogins(tries, known, view, row, habitHostsMax) ?? surge;
     if (judged !== undefined) accusations.push({ subject: batch.flows + row, ...judged });
   }
   return accusations;
