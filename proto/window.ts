@@ -156,7 +156,10 @@ export const WINDOW = layoutOf({
   repeats: 'u8',
   /** Counts by kind of the signs that the address attacks other hosts or has been compromised (intrusions.ts). */
   intrusions: 'u32',
-  /** 1 where a source got web answers of many different sizes within one second of the span: it fetches different files. */
+  /**
+   * 1 where a source got web answers of many different sizes within one second of the span: it fetches different files. For a
+   * destination, see `copes`, which shares the byte because nodes of different versions must agree on the record's size.
+   */
   variedAnswers: 'u8',
   /** 1 where several clients are behind the address of the source, which for a destination is its topPeer. */
   sharedSource: 'u8',
@@ -177,6 +180,10 @@ export const windowSide = (view: DataView, row: number): (typeof WINDOW_SIDES)[n
 
 export const repeatedRequests = (view: DataView, row: number): number =>
   REPEATS_UNIT * WINDOW.get.repeats(view, row);
+
+/** Whether the window is that of a web server which was seen to answer its requests promptly (coping.ts). */
+export const copes = (view: DataView, row: number): boolean =>
+  windowSide(view, row) === 'destination' && WINDOW.get.variedAnswers(view, row) === 1;
 
 /** Whether the window's address is private, named, or at the site of its busiest peer. */
 export const isInternal = (view: DataView, row: number, home: HomeNetworks): boolean => {

@@ -72,6 +72,10 @@ const FLOOD_RULE_FROM = 0.9;
 
 export const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
 
+/** In a server's window, `math` sees only that the traffic has risen. That is no evidence against a client while the server copes. */
+export const isHarmlessRise = (engine: Engine, subject: Subject): boolean =>
+  engine === 'math' && subject.isCoping === true;
+
 /** The engines that flagged this source. If `source` is '', the engines that flagged any part of the incident. */
 export const accusersOf = ({ accusers }: Incident, source: string): Engine[] =>
   ENGINES.filter((engine) =>
@@ -130,7 +134,8 @@ const addStanding = (incident: Incident, { subject, vote, ofOthers }: Sighting):
   incident.accusers.set(source, accusers);
   for (const { engine, score } of vote.voices) {
     const from = engine === 'rules' && isDenial(vote.threat) ? FLOOD_RULE_FROM : ACCUSES_FROM;
-    if (score >= from && !ofOthers?.includes(engine)) accusers.add(engine);
+    if (score < from || ofOthers?.includes(engine) || isHarmlessRise(engine, subject)) continue;
+    accusers.add(engine);
   }
 };
 

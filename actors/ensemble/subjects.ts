@@ -20,7 +20,7 @@ import type { Json } from '#proto/json.ts';
 import { nameAt } from '#proto/known-addresses.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
-import { networkOf } from '#proto/window.ts';
+import { copes, networkOf } from '#proto/window.ts';
 
 /** Evidence from TCP that a source address is real. All fields are 0 for traffic that can be spoofed. */
 export type Proof = {
@@ -55,6 +55,8 @@ export type Subject = {
   readonly isShared?: boolean;
   /** Another machine may have forged the evidence against the source. It is reported, but does not count towards a drop. */
   readonly isForgeable?: boolean;
+  /** The window is that of a web server which answers promptly, so a rise of its traffic does not count towards a drop. */
+  readonly isCoping?: boolean;
   /** tcp, udp, icmp or ''. */
   readonly protocol: string;
   /** Activity that is possible only if the source receives the target's responses. */
@@ -254,6 +256,7 @@ const hostSubject = (view: DataView, row: number): Subject => {
     isPresumed: get.presumedLogins(view, row) !== LOGIN_DOUBT.none,
     isShared: get.sharedSource(view, row) === 1,
     isForgeable: get.forgeableSource(view, row) === 1,
+    isCoping: copes(view, row),
     protocol,
     proof: proofOf(view, row, protocol),
     firstMs: get.firstMs(view, row),

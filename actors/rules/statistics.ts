@@ -23,7 +23,7 @@ import {
   retries,
   unasked,
 } from '#proto/unsolicited.ts';
-import { isInternal, isPeerInternal, type WindowStatistic } from '#proto/window.ts';
+import { copes, isInternal, isPeerInternal, type WindowStatistic } from '#proto/window.ts';
 
 /** What a rule may ask of a window. `home` has the named networks of the site. */
 export type RuleStatistic = (view: DataView, row: number, home: HomeNetworks) => number;
@@ -246,6 +246,8 @@ const derived: { readonly [name: string]: RuleStatistic } = {
   isFlood,
   isSweep,
   ...intruded,
+  /** The record's byte has another meaning for a destination. */
+  variedAnswers: (view, row) => (copes(view, row) ? 0 : get.variedAnswers(view, row)),
   /** An alias of `strays`. */
   tcpStrays: get.strays,
 };

@@ -5,6 +5,7 @@ import { noteAnswerSize } from './answer-sizes.ts';
 import { handshakeTurns, isBare } from './bare-sessions.ts';
 import { countBot } from './bots.ts';
 import { follow } from './connections.ts';
+import { countService } from './coping.ts';
 import { C, plus } from './counters.ts';
 import { countCrafted } from './crafted.ts';
 import { isAmplified, takeBackReflection, weighDatagram } from './datagrams.ts';
@@ -202,6 +203,7 @@ const countParties = (
   }
   if (target === undefined) return;
   if (hasNews) countTurn(windows, target, turn, port);
+  if (hasNews) countService(target, turn);
   if (turn.completed) noteVisit(target, port, p.second);
   if (hasNews && beginner !== undefined) countBot(windows, view, beginner, target, turn);
   if (ahead) {
@@ -224,6 +226,7 @@ const isEventful = (turn: Turn): boolean =>
   turn.refusedRequest !== 0 ||
   turn.refusedForm !== 0 ||
   turn.pages !== 0 ||
+  turn.waitedSeconds > 0 ||
   turn.abandoned !== 0 ||
   turn.isSwollen;
 

@@ -262,6 +262,7 @@ const listen = (table: Connections, at: number, p: Segment): void => {
     return;
   }
   const isTurn = table.words[at + E.answered] === 0;
+  if (isTurn) turn.waitedSeconds = turn.idleSeconds;
   const isOfProxy = table.words[at + E.answerBytes] === PROXY_BYTES;
   if ((p.webMarks & PACKET_MARK.page) !== 0) turn.pages = 1;
   if (table.words[at + E.speech] === SPEECH.ssh) heedAnswer(table, at, p.payloadBytes);

@@ -52,6 +52,8 @@ export type Turn = {
   pages: number;
   /** The time since the conversation's previous packet. */
   idleSeconds: number;
+  /** The same if the packet begins a response, and otherwise 0. */
+  waitedSeconds: number;
   /** Logins refused by this packet; negative where a refusal was part of a login that succeeded. */
   refusedLogins: number;
   /** Hash of a user name and password that a login form has rejected; 0 = none. */
@@ -114,6 +116,7 @@ export const newTurn = (): Turn => ({
   abandoned: 0,
   pages: 0,
   idleSeconds: 0,
+  waitedSeconds: 0,
   refusedLogins: 0,
   refusedForm: 0,
   guess: 0,
@@ -143,7 +146,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.isServiceCall = false;
-  turn.askedBytes = 0;
+  turn.askedBytes = turn.waitedSeconds = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };
 

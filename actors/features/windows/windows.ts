@@ -8,6 +8,7 @@ import type { HomeNetworks } from '#proto/home-networks.ts';
 import { type Acquaintances, newAcquaintances } from './acquaintances.ts';
 import { clearConnections, newConnections } from './connections.ts';
 import type { Connections } from './conversation.ts';
+import { describeService } from './coping.ts';
 import {
   C,
   COARSE,
@@ -215,6 +216,7 @@ const emitSpan = (
   if (sums[C.authSessions]! > 0) {
     WINDOW.set.presumedLogins(windows.pendingView, row, loginDoubtOf(windows, host, fromSecond));
   }
+  describeService(windows, host, windows.pendingView, row);
   if (windows.presumedSecond >= fromSecond) WINDOW.set.presumedFlags(windows.pendingView, row, 1);
   windows.pendingCount += 1;
 };

@@ -27,6 +27,23 @@ const askByKey = (name: string, service: Service, isUpload: boolean): Trial =>
     return () => host.succeed(['curl', '-qfksS', ...body, url]);
   });
 
+const QUIET_VISITS = 150;
+const BATCH_PAGES = 2_500;
+
+/** A server has had few visitors for long enough to have a baseline. Then curl fetches different pages, each over a new connection. */
+const batch = chore('batch', ['curl'], [http], (site) => {
+  const [visitor, partner] = [site.host('outside'), site.host('outside')];
+  const pages = (count: number, perSecond: number): readonly string[] => [
+    ...['curl', '-qfsS', '-H', 'Connection: close', '--rate', `${perSecond}/s`],
+    `${originOf(http)}/index.html?id=[100001-${100_000 + count}]`,
+  ];
+  const perSecond = site.rng.between(100, 200);
+  return async () => {
+    await visitor.succeed(pages(QUIET_VISITS, 3));
+    await partner.succeed(pages(BATCH_PAGES, perSecond));
+  };
+});
+
 const DOWNLOAD_S = 45;
 /** aria2 ends with this code if it is stopped while downloads are unfinished. */
 const UNFINISHED = 7;
@@ -58,6 +75,7 @@ export const PARTNER_TRIALS: readonly Trial[] = [
   askByKey('keys', http, false),
   askByKey('chunks', http, true),
   askByKey('chunks-tls', https, true),
+  batch,
   throttled('throttled', http),
   throttled('throttled-tls', https),
 ].map((trial) => ({ ...trial, name: `partner-${trial.name}` }));
