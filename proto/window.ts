@@ -150,8 +150,9 @@ export const WINDOW = layoutOf({
   /** 1 if handshakes may have been inferred from flow sizes alone, so that they do not rule out spoofing. */
   presumedFlags: 'u8',
   /**
-   * For a source, the requests that repeated the same work (repeats.ts), in REPEATS_UNIT. For a destination with several peers, the
-   * requests of public clients whose requests and responses have one size, during a surge (bots.ts).
+   * For a source, the requests that repeated the same work (repeats.ts), in REPEATS_UNIT, unless its server copes (coping.ts).
+   * For a destination with several peers, the requests of public clients whose requests and responses have one size, during a surge
+   * (bots.ts).
    */
   repeats: 'u8',
   /** Counts by kind of the signs that the address attacks other hosts or has been compromised (intrusions.ts). */

@@ -14,15 +14,15 @@ const EXCHANGE_BYTES_MAX = 65_536;
 const WAIT_MAX_S = 2;
 
 /**
- * Follows a packet of one of the server's conversations. A response counts with the next request or at the close. Times are whole
+ * Counts a packet for its client or its server. A response counts with the next request or at the close. Times are whole
  * seconds, so a wait of 10 ms counts as one second in one case out of a hundred, which adds up to the same.
  */
-export const countService = (server: Host, turn: Turn): void => {
+export const countService = (host: Host, turn: Turn): void => {
   if (!isWeb(turn)) return;
-  if (turn.waitedSeconds > 0) plus(server, C.waitedS, Math.min(WAIT_MAX_S, turn.waitedSeconds));
+  if (turn.waitedSeconds > 0) plus(host, C.waitedS, Math.min(WAIT_MAX_S, turn.waitedSeconds));
   if (!turn.asked && !turn.closed) return;
   const bytes = turn.asked ? turn.readBytes : turn.lastAnswerBytes;
-  if (bytes > 0 && bytes <= EXCHANGE_BYTES_MAX) plus(server, C.served);
+  if (bytes > 0 && bytes <= EXCHANGE_BYTES_MAX) plus(host, C.served);
 };
 
 const MEAN_WAIT_MAX_S = 0.1;
@@ -32,9 +32,9 @@ const UNDER_WAY_MAX = 100;
 const STALLS_MAX = 8;
 
 /** Judges the ten seconds up to `second`, whatever the span of the window, because one second has too few samples. */
-const isCoping = (server: Host, second: number): boolean => {
+const isCoping = (host: Host, second: number): boolean => {
   const sum = (counter: number): number =>
-    sumOf(server, FINE, second - FINE_BUCKETS + 1, second, counter);
+    sumOf(host, FINE, second - FINE_BUCKETS + 1, second, counter);
   const requests = sum(C.requests);
   if (requests <= 0 || sum(C.stalls) >= STALLS_MAX) return false;
   const served = sum(C.served);
@@ -46,14 +46,35 @@ const isCoping = (server: Host, second: number): boolean => {
   );
 };
 
-/** Marks the window of a server that copes. Flow records and logs do not show how long a response took. */
+/** A client that is this fast for one second is a flood, however well its server copes. */
+const FLOOD_PER_SECOND = 600;
+
+const isModerate = (client: Host, second: number): boolean => {
+  const { connections, fetches } = client.repeats;
+  // A short TLS connection counts as several requests.
+  const isOfHandshakes = connections.hasHandshake && connections.length > fetches.length;
+  const counter = isOfHandshakes ? C.handshakes : C.requests;
+  for (let at = second - FINE_BUCKETS + 1; at <= second; at += 1) {
+    if (sumOf(client, FINE, at, at, counter) >= FLOOD_PER_SECOND) return false;
+  }
+  return true;
+};
+
+/**
+ * Marks the window of a server that copes, and withdraws the repeated requests of a client that is served promptly at a moderate rate.
+ * Flow records and logs do not show how long a response took.
+ */
 export const describeService = (
   windows: Windows,
   host: Host,
   view: DataView,
   row: number,
 ): void => {
-  if (windows.isOfFlows) return;
-  if (host.side === 'destination' && isCoping(host, windows.second))
-    WINDOW.set.variedAnswers(view, row, 1);
+  const { second, settings, isOfFlows } = windows;
+  if (isOfFlows) return;
+  if (host.side === 'destination') {
+    if (isCoping(host, second)) WINDOW.set.variedAnswers(view, row, 1);
+  } else if (WINDOW.get.repeats(view, row) > 0 && !settings.repeatsBySize) {
+    if (isModerate(host, second) && isCoping(host, second)) WINDOW.set.repeats(view, row, 0);
+  }
 };

@@ -187,6 +187,7 @@ const countParties = (
     if (turn.isOvertaken && !ahead) noteOvertaken(beginner, p.second);
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);
     if (hasNews) countTurn(windows, beginner, turn, port);
+    if (hasNews) countService(beginner, turn);
     if (turn.asked || turn.closed) {
       noteRepeat(beginner.repeats, p, turn, windows.settings.repeatsBySize);
       noteAnswerSize(beginner, turn, p.second);

@@ -96,8 +96,9 @@ const visits = (scene: Scene): void => {
 
 test("visitors' handshakes do not prove the source of a flood in one forged connection", async () => {
   const flood = (scene: Scene): void => {
-    const line = connect(scene, INNOCENT, BASELINE_S);
-    for (let i = 0; i < 2_500; i += 1) request(scene, line);
+    const line = connect(scene, INNOCENT, BASELINE_S, { segmentBytes: 40_000 });
+    // Small responses that come at once would spare the source anyway.
+    for (let i = 0; i < 2_500; i += 1) request(scene, line, '/', 80_000);
   };
   const forged = (scene: Scene) => forge(scene, INNOCENT, () => flood(scene));
   const beside = (act: typeof flood) => (scene: Scene) => {

@@ -40,13 +40,14 @@ test('who guesses passwords is dropped, but not together with others behind the 
 
 const FLOOD_US = 400e6;
 
-/** A server that has had a visitor now and then is asked for its home page 150 times a second, all from one address. */
+/** A server that has had a visitor now and then is asked for its home page 150 times a second, all from one address, and slows down. */
 const homePages = (ttls: readonly number[]) => (scene: Scene) => {
   const [office, server] = [scene.outside(), scene.inside(7)];
   const askHome = (client: typeof office, atUs: number): void => {
     const line = talk(scene, { client, server, port: 80, atUs, tripUs: 2_000 });
     line.open();
     line.say('client', scene.rng.between(120, 500), 'GET / HTTP/1.1\r\n');
+    if (client === office) line.wait(300_000);
     line.say('server', 900, 'HTTP/1.1 200 OK');
     line.close('server');
   };
