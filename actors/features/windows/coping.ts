@@ -6,7 +6,6 @@ import { WINDOW } from '#proto/flow-batch.ts';
 import { C, FINE, FINE_BUCKETS, plus, sumOf } from './counters.ts';
 import type { Host } from './host.ts';
 import { isWeb, type Turn } from './turn.ts';
-import type { Windows } from './windows.ts';
 
 /** Larger exchanges can fill the server's link although it begins each response at once. */
 const EXCHANGE_BYTES_MAX = 65_536;
@@ -60,16 +59,17 @@ const isModerate = (client: Host, second: number): boolean => {
   return true;
 };
 
+type Known = {
+  readonly second: number;
+  readonly isOfFlows: boolean;
+  readonly settings: { readonly repeatsBySize: boolean };
+};
+
 /**
  * Marks the window of a server that copes, and withdraws the repeated requests of a client that is served promptly at a moderate rate.
  * Flow records and logs do not show how long a response took.
  */
-export const describeService = (
-  windows: Windows,
-  host: Host,
-  view: DataView,
-  row: number,
-): void => {
+export const describeService = (windows: Known, host: Host, view: DataView, row: number): void => {
   const { second, settings, isOfFlows } = windows;
   if (isOfFlows) return;
   if (host.side === 'destination') {
