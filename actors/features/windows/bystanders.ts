@@ -27,7 +27,7 @@ const isBeside = (peer: Host, deed: Deed, second: number, view: DataView, row: n
   if (count < deed.countMin) return false;
   const isLong = WINDOW.get.spanMs(view, row) > 1_000 * FINE.buckets;
   const unitS = isLong ? COARSE_SECONDS : 1;
-  const from = WINDOW.get.startMs(view, row) / 1_000 / unitS;
+  const from = Math.floor(WINDOW.get.startMs(view, row) / 1_000 / unitS);
   settle(peer);
   const own = sumOf(peer, isLong ? COARSE : FINE, from, Math.floor(second / unitS), deed.counter);
   return own < count / 2;

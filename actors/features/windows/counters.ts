@@ -106,7 +106,8 @@ export const clearCounters = (counted: Counted): void => {
   counted.width = WIDTH_MIN;
   numbers.fill(0, at, at + WIDTH_MIN);
   numbers[at + STAMP] = -1;
-  rings.fill(-1, ringsAt, ringsAt + STAMPS);
+  // An unused bucket holds stale counts. It must lie before every span, even one that begins before 1970.
+  rings.fill(Number.NEGATIVE_INFINITY, ringsAt, ringsAt + STAMPS);
 };
 
 /** Zeroes the unused cache lines up to that of `counter`, and starts to use them. */

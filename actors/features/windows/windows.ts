@@ -192,7 +192,7 @@ const emitSpan = (
   host: Host,
   ring: Ring,
   spanMs: number,
-  fromSecond: number,
+  startSecond: number,
   nowUs: number,
 ): void => {
   if (windows.isInMinutes && spanMs < 60_000) return;
@@ -202,7 +202,9 @@ const emitSpan = (
   }
   const { sums, entropies, second, pendingCount: row } = windows;
   const unit = ring === FINE ? 1 : COARSE_SECONDS;
-  sumRing(host, ring, fromSecond / unit, Math.floor(second / unit), sums);
+  sumRing(host, ring, startSecond / unit, Math.floor(second / unit), sums);
+  // Second 0 means never, so it must stay outside the spans of a capture that begins in 1970.
+  const fromSecond = Math.max(1, startSecond);
   if (spanMs === 10_000 && host.side === 'source' && mayStillSpeak(sums, nowUs)) {
     windows.isWithheld = true;
     return;

@@ -26,6 +26,7 @@ import {
   packetRecords,
   RST,
   rowsOf,
+  START_MS,
   SYN,
   SYN_ACK,
   scan,
@@ -59,6 +60,24 @@ test('distinct items are counted within 10 %, over any span', () => {
 
 test('captures whose clock stood at 1970 count nothing that never was', () => {
   expect(distinct(...newSketch(256), -50)).toBe(0);
+});
+
+test('the first minute of 1970 has the same windows as any other, also after another recording', () => {
+  const traffic = [...scan(A, B, 50, 20), ...session(1_000, A, 40_001, B, 80, 100)];
+  const names = (Object.keys(WINDOW.get) as (keyof typeof WINDOW.get)[]).filter(
+    (name) => !['startMs', 'firstMs', 'lastMs'].includes(name),
+  );
+  const recordsFrom = (startMs: number) => {
+    const windows = newWindows();
+    windowsOf(scan(A, B, 3_000, 20), windows);
+    resetWindows(windows);
+    const packets = traffic.map((packet) => ({ ...packet, atMs: packet.atMs + startMs }));
+    return rowsOf(windowsOf(packets, windows)).map(({ of }) => ({
+      ...Object.fromEntries(names.map((name) => [name, of(name)])),
+      lastedMs: of('lastMs') - of('firstMs'),
+    }));
+  };
+  expect(recordsFrom(2_000 - START_MS)).toEqual(recordsFrom(2_000));
 });
 
 test('what a sketch says of any span is what its slots say, late and unmarked items included', () => {
