@@ -4,6 +4,7 @@
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Connections, E, ENTRY_WORDS, LOW_HALF, STATE } from './conversation.ts';
+import { OVERTAKEN_S_MAX } from './overtaken.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
 import { isBeforeLogin, LOGIN, SMALL_BYTES } from './ssh-logins.ts';
@@ -143,6 +144,7 @@ const begin = (
   // The only ICMP message that expects an answer is an echo request.
   turn.attempt = !isIcmp(p.protocol) || p.echoRequest;
   turn.unanswered = true;
+  if (p.echoAnswer) table.words[at + E.beganWithReply] = 1;
 };
 
 /** Stores the size of the newest echo request in `E.bytes`, and compares replies with it. */
@@ -201,6 +203,13 @@ export const follow = (table: Connections, p: Segment): Turn => {
   table.words[at + E.lastSecond] = p.second;
   turn.idleSeconds = idle;
   turn.fromInitiator = (table.words[at + E.initiator]! | 0) === source;
+  if (opens && state === STATE.unaskedAnswer && turn.fromInitiator && idle <= OVERTAKEN_S_MAX) {
+    const expected = table.words[at + E.expected]!;
+    begin(table, at, print, p, source, destination);
+    table.words[at + E.expected] = expected;
+    turn.isLateSyn = true;
+    return turn;
+  }
   if (p.protocol === TCP) {
     followTcp(table, at, p, source, destination);
     turn.initiatorBytes = table.words[at + E.bytes]!;

@@ -76,6 +76,8 @@ export const E = {
   lightest: 11,
   /** TLS to a service other than the web reuses the word for the number of the client's turns. */
   turns: 11,
+  /** ICMP reuses the word: 1 if the first message was an echo reply. */
+  beganWithReply: 11,
   firstSecond: 12,
   /** The total weight of the unanswered datagrams (datagrams.ts). It is a fraction, so it is accessed through `weights`. */
   unheard: 13,

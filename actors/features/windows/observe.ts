@@ -37,6 +37,7 @@ import { isNewlyLost } from './lost-names.ts';
 import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteVisit } from './outage.ts';
+import { isLateRequest, recallSynAck, swapRoles } from './overtaken.ts';
 import { noteRepeat } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
 import { followRoutine, noteFleet } from './routines.ts';
@@ -262,8 +263,11 @@ const onAnswer = (windows: Windows, view: DataView, row: number, turn: Turn): vo
   const beginner = open(windows, 'source', destinationHash, view, destinationAt);
   const target = isGroup(view, sourceAt) ? undefined : senderAsTarget(windows, view);
   countParties(windows, view, beginner, target, turn);
-  if (turn.answered && windows.segment.protocol === UDP && isQuestion(view, row)) {
-    takeBackReflection(windows, view, turn, isUnusualType(view, row), [beginner, target]);
+  if (!turn.answered) return;
+  const asks = windows.segment.protocol === UDP && isQuestion(view, row);
+  if (asks) takeBackReflection(windows, view, turn, isUnusualType(view, row), [beginner, target]);
+  if (isLateRequest(windows.connections, windows.segment, turn, asks)) {
+    swapRoles(windows.connections, windows.segment, turn);
   }
 };
 
@@ -343,16 +347,20 @@ const converse = (
   else noteUnprovenCall(windows, view, turn);
   noteLongService(windows, view, turn);
   if (isRefusalUnasked(p, turn)) return countRefusalUnasked(windows, view);
+  // A seeming answer may turn out to be a late request, which then counts as one.
+  if (!turn.fromInitiator) onAnswer(windows, view, row, turn);
   if (turn.fromInitiator) countParties(windows, view, sender, receiver, turn);
-  else onAnswer(windows, view, row, turn);
   if (turn.stray && !turn.fromInitiator && receiver !== undefined) {
     countUnaskedAnswer(windows, receiver, view);
   }
   const intrusion = PACKET.get.intrusion(view, row);
   if (intrusion > 0) heedIntrusion(windows, view, intrusion, turn, sender, receiver);
   else if (windows.exposed.size > 0) heedCallout(windows, turn);
-  if (turn.settled) takeBack(windows, view, receiver, turn);
+  if (turn.settled || turn.isLateSyn) takeBack(windows, view, receiver, turn);
   if (p.protocol === UDP && p.destinationPort === DHCP_SERVER) onDhcp(windows, view, row, turn);
+  if (!turn.isLateSyn) return;
+  recallSynAck(windows.connections, p, turn);
+  converse(windows, view, row, undefined, undefined);
 };
 
 /** Adds packet `row` of `view` (PACKET records, in the order of the source). */

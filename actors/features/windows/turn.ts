@@ -34,6 +34,8 @@ export type Turn = {
   engaged: boolean;
   /** The answer was seen only after the initiator had acknowledged it. */
   isOvertaken: boolean;
+  /** The packet is a SYN whose SYN-ACK was seen a moment ago. */
+  isLateSyn: boolean;
   /** The packet begins a request: it is the initiator's first payload, or its first after a response. */
   asked: boolean;
   /** Qualifies `asked`: it follows the opening turns of a TLS session with a service other than the web. */
@@ -107,6 +109,7 @@ export const newTurn = (): Turn => ({
   again: false,
   engaged: false,
   isOvertaken: false,
+  isLateSyn: false,
   asked: false,
   isServiceCall: false,
   readBytes: 0,
@@ -145,8 +148,8 @@ export const clearTurn = (turn: Turn): void => {
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
-  turn.isServiceCall = false;
   turn.askedBytes = turn.waitedSeconds = 0;
+  turn.isServiceCall = turn.isLateSyn = false;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };
 

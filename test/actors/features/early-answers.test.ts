@@ -1,0 +1,80 @@
+/** A tap with two interfaces may deliver a server's answer before the request. Who asked whom stays the same. */
+import { expect, test } from 'vitest';
+import { QUESTION } from '#proto/flow-batch.ts';
+import { halfOpen } from '#proto/unsolicited.ts';
+import {
+  lastWindow,
+  type Packet,
+  rowsOf,
+  SYN,
+  SYN_ACK,
+  session,
+  windowsOf,
+} from '#test/kit/traffic/traffic.ts';
+
+const [CLIENT, SERVER] = ['198.51.100.9', '10.3.0.7'];
+const out = { from: CLIENT, to: SERVER };
+const back = { from: SERVER, to: CLIENT };
+
+const times = (count: number, some: (k: number) => Packet[]): Packet[] =>
+  Array.from({ length: count }, (_, k) => some(k)).flat();
+
+const earlySession = (k: number, client: string): Packet[] => {
+  const [syn, synAck, ...rest] = session(k, client, 50_000 + k, SERVER, 443, 140);
+  return [{ ...synAck!, atMs: k }, syn!, ...rest];
+};
+
+test('the visitors of a server complete their handshakes if each SYN-ACK is seen before its SYN', () => {
+  const windows = windowsOf(times(250, (k) => earlySession(k, `198.51.100.${k}`)));
+  const { view, row, of } = lastWindow(windows, 'destination', SERVER, 1_000);
+  expect([halfOpen(view, row), of('handshakes')]).toEqual([0, 250]);
+});
+
+test('their client proves its address, has no failures and gets no strays', () => {
+  const windows = windowsOf(times(40, (k) => earlySession(k, CLIENT)));
+  const client = lastWindow(windows, 'source', CLIENT, 1_000);
+  expect([client.of('handshakes'), client.of('failedPairs')]).toEqual([40, 0]);
+  expect(lastWindow(windows, 'destination', CLIENT, 1_000).of('strays')).toBe(0);
+});
+
+test('SYNs that are seen after their SYN-ACKs and never completed are a flood', () => {
+  const flood = times(250, (k) => [
+    { ...back, atMs: k, fromPort: 443, toPort: 50_000 + k, flags: SYN_ACK, sequence: 900 },
+    { ...out, atMs: k, fromPort: 50_000 + k, toPort: 443, flags: SYN, sequence: 100 },
+  ]);
+  const { view, row } = lastWindow(windowsOf(flood), 'destination', SERVER, 1_000);
+  expect(halfOpen(view, row)).toBeGreaterThan(240);
+});
+
+const ping = (atMs: number): Packet => ({ ...out, atMs, protocol: 1, icmpType: 8 });
+const reply = (atMs: number): Packet => ({ ...back, atMs, protocol: 1, icmpType: 0 });
+
+const pingsAt = (packets: readonly Packet[], address: string): number =>
+  rowsOf(windowsOf(packets))
+    .findLast((row) => row.side === 'destination' && row.address === address)!
+    .of('icmpPackets');
+
+test('a flood of pings counts at its victim if the capture begins with a reply', () => {
+  const flood = times(300, (k) => [reply(k), ping(k)]);
+  expect(pingsAt(flood, SERVER)).toBeGreaterThan(290);
+  expect(pingsAt(flood, CLIENT)).toBe(0);
+});
+
+test('a flood of replies goes on counting after its victim has pinged the sender', () => {
+  const flood = times(300, (k) => (k === 100 ? [ping(30 * k)] : [reply(30 * k)]));
+  expect(pingsAt(flood, CLIENT)).toBeGreaterThan(290);
+});
+
+const lookup = (atMs: number, port: number): Packet[] => [
+  {
+    ...{ ...back, atMs, protocol: 17, fromPort: 53, toPort: port, payload: 120 },
+    question: QUESTION.asked | QUESTION.answer,
+  },
+  { ...out, atMs, protocol: 17, fromPort: port, toPort: 53, payload: 45, question: QUESTION.asked },
+];
+
+test('a resolver whose responses were seen first is known to its client when it goes down', () => {
+  const retries = times(640, (k) => lookup(100 + k, 40_000 + k).slice(1));
+  const windows = windowsOf([...times(5, (k) => lookup(k, 50_000 + k)), ...retries]);
+  expect(lastWindow(windows, 'destination', SERVER, 1_000).of('unansweredUdp')).toBeLessThan(15);
+});
