@@ -141,6 +141,8 @@ export const SPEECH = {
   updates: 11,
   /** A server rejects a command without mentioning a login. This is a refused login only if the command carried a password. */
   error: 12,
+  /** The capture has kept none of the payload. */
+  cut: 13,
 } as const;
 
 /** Replaces the sequence number of a datagram in a video stream that has no sequence numbers. */

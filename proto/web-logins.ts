@@ -3,8 +3,14 @@
 /** This bit of a request's clientHash is set if the credentials are in a header instead of a form. */
 export const LOGIN_IN_HEADER = 0x01;
 
-/** The clientHash of a request whose headers may hold credentials that cannot be compared with earlier ones. */
+/** The clientHash of a request whose credentials cannot be compared with earlier ones. */
 export const UNKNOWN_LOGIN = LOGIN_IN_HEADER;
+
+/** The clientHash of a request whose headers are cut off. It may have new credentials, the same as before, or none. */
+export const UNSEEN_LOGIN = 0x02 | LOGIN_IN_HEADER;
+
+/** Whether a request's clientHash stands for particular credentials. */
+export const isKnownLogin = (hash: number): boolean => hash > UNSEEN_LOGIN;
 
 /** The nameHash of an HTTP response that redirects to a login page. */
 export const SENT_TO_LOGIN = 1;

@@ -132,7 +132,10 @@ const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
 const presumed = z.object({ subject: z.object({ presumedLogins: z.number() }) });
 
 const LOGIN_DOUBTS: ReadonlyMap<number | undefined, string> = new Map([
-  [LOGIN_DOUBT.inferred, 'the failed logins are only inferred from flow sizes or logs'],
+  [
+    LOGIN_DOUBT.inferred,
+    'the failed logins are only inferred from flow sizes, logs or cut-off packets',
+  ],
   [
     LOGIN_DOUBT.outdated,
     'it has logged in there within the hour, so its password or key may be outdated',

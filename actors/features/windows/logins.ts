@@ -48,7 +48,7 @@ const isFailedLogin = (windows: Windows, turn: Turn, servicePort: number): boole
     return answerBytes >= DESKTOP_ANSWER_BYTES_MIN && answerBytes <= DESKTOP_ANSWER_BYTES_MAX;
   }
   // TLS sessions cannot be judged, because a database query is just as short.
-  return speech === SPEECH.unseen && windows.authPorts.has(servicePort);
+  return (speech === SPEECH.unseen || speech === SPEECH.cut) && windows.authPorts.has(servicePort);
 };
 
 /** An RDP client that proceeds to TLS sends this much. It connects twice, because it first asks its user to trust the server. */
@@ -188,6 +188,8 @@ export const countLogins = (
   if (logins === 0) return;
   plus(host, C.authSessions, weight * logins);
   host.authPort = servicePort;
+  if (logins > 0 && !turn.isLoginUnseen && turn.speech !== SPEECH.cut)
+    host.refusalSecond = Math.max(host.refusalSecond, windows.segment.second);
   if (logins > 0 && !isKnown) noteStranger(windows, host, turn, servicePort);
   if (windows.segment.protocol === UDP) host.datagramLoginSecond = windows.segment.second;
 };

@@ -1,7 +1,7 @@
 /** Updates a known TCP conversation with its next segment. */
 import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { NON_WEB_PORTS } from '#proto/service-ports.ts';
-import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
+import { isKnownLogin, LOGIN_IN_HEADER, SENT_TO_LOGIN, UNSEEN_LOGIN } from '#proto/web-logins.ts';
 import { type Connections, E, HALF_BITS, LOW_HALF, REFUSALS_MAX, STATE } from './conversation.ts';
 import type { Segment } from './segment.ts';
 import { heedAnswer, heedGap } from './ssh-logins.ts';
@@ -229,13 +229,24 @@ const countServiceTurn = ({ turn, words }: Connections, at: number, p: Segment):
   turn.isServiceCall = words[at + E.turns]! > OPENING_TURNS;
 };
 
+const SSH = 22;
+
+/** The protocol of a conversation after segment `p`. SSH logins are judged by sizes, so without payload their port is enough. */
+const speechAfter = (known: number, p: Segment): number => {
+  if (p.speech === SPEECH.cut) {
+    if (known !== SPEECH.unseen) return known;
+    return p.sourcePort === SSH || p.destinationPort === SSH ? SPEECH.ssh : SPEECH.cut;
+  }
+  const isTelling = p.speech > SPEECH.unseen && p.speech !== SPEECH.error;
+  return isTelling && (known <= SPEECH.refusal || known === SPEECH.cut) ? p.speech : known;
+};
+
 /** Follows the payload of both sides, to find requests and refused logins. */
 const listen = (table: Connections, at: number, p: Segment): void => {
   if (p.payloadBytes === 0) return;
   const { turn } = table;
   const known = table.words[at + E.speech]!;
-  const isTelling = p.speech > SPEECH.unseen && p.speech !== SPEECH.error;
-  if (known <= SPEECH.refusal && isTelling) table.words[at + E.speech] = p.speech;
+  table.words[at + E.speech] = speechAfter(known, p);
   if (turn.fromInitiator) {
     turn.readBytes = table.words[at + E.answered]!;
     turn.asked = turn.readBytes > 0 || table.words[at + E.bytes]! === 0;
@@ -256,7 +267,7 @@ const listen = (table: Connections, at: number, p: Segment): void => {
     // Some programs send the form in a separate segment after the headers.
     if (p.clientHash !== 0) table.words[at + E.login] = p.clientHash;
     // If the server's packets are not captured, a guess is recognised only by the next one that follows it.
-    if (table.words[at + E.state] === STATE.unheard && p.clientHash !== UNKNOWN_LOGIN)
+    if (table.words[at + E.state] === STATE.unheard && isKnownLogin(p.clientHash))
       turn.refusedForm = p.clientHash;
     table.words[at + E.bytes] = table.words[at + E.bytes]! + p.payloadBytes;
     return;
@@ -268,7 +279,7 @@ const listen = (table: Connections, at: number, p: Segment): void => {
   if (table.words[at + E.speech] === SPEECH.ssh) heedAnswer(table, at, p.payloadBytes);
   table.words[at + E.answered] = table.words[at + E.answered]! + p.payloadBytes;
   table.words[at + E.answerBytes] = table.words[at + E.answerBytes]! + p.payloadBytes;
-  turn.isSentToLogin = p.nameHash === SENT_TO_LOGIN && table.words[at + E.login]! <= UNKNOWN_LOGIN;
+  turn.isSentToLogin = p.nameHash === SENT_TO_LOGIN && !isKnownLogin(table.words[at + E.login]!);
   if (p.speech === SPEECH.webError || turn.isSentToLogin)
     turn.refusedRequest = table.words[at + E.request]!;
   // A redirect back to the form's own page is a rejection too.
@@ -283,7 +294,8 @@ const listen = (table: Connections, at: number, p: Segment): void => {
     // A web request without a password only gets a challenge for a password or a new ticket.
     if (login === 0 && known === SPEECH.webRequest) return;
     turn.refusedLogins = 1;
-    turn.guess = login === UNKNOWN_LOGIN ? 0 : login;
+    turn.guess = isKnownLogin(login) ? login : 0;
+    turn.isLoginUnseen = login === UNSEEN_LOGIN;
     table.words[at + E.refusals] = Math.min(REFUSALS_MAX, refusals + 1);
   } else if (refusals > 0 && LETS_IN.has(p.speech)) {
     // A success cancels earlier rejections: they were typos, or a browser's first request without a password.

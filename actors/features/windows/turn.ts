@@ -62,6 +62,8 @@ export type Turn = {
   refusedForm: number;
   /** Hash of a name and a password that the responder has refused; 0 = none. */
   guess: number;
+  /** Qualifies `refusedLogins`: the request was cut off, so it may have had no new password. */
+  isLoginUnseen: boolean;
   /** The offset of the conversation in the table. */
   at: number;
   /** The amount to add to the unanswered datagrams. It is negative when they are answered after all. */
@@ -123,6 +125,7 @@ export const newTurn = (): Turn => ({
   refusedLogins: 0,
   refusedForm: 0,
   guess: 0,
+  isLoginUnseen: false,
   at: 0,
   unheard: 0,
   isSwollen: false,
@@ -149,7 +152,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.askedBytes = turn.waitedSeconds = 0;
-  turn.isServiceCall = turn.isLateSyn = false;
+  turn.isServiceCall = turn.isLateSyn = turn.isLoginUnseen = false;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };
 

@@ -183,7 +183,7 @@ export const resetWindows = (windows: Windows): void => {
 };
 
 const loginDoubtOf = ({ isOfFlows }: Windows, host: Host, fromSecond: number): number => {
-  if (isOfFlows) return LOGIN_DOUBT.inferred;
+  if (isOfFlows || host.refusalSecond < fromSecond) return LOGIN_DOUBT.inferred;
   return host.strangerSecond < fromSecond ? LOGIN_DOUBT.outdated : LOGIN_DOUBT.none;
 };
 

@@ -4,7 +4,7 @@
  */
 import { PACKET, SPEECH } from '#proto/flow-batch.ts';
 import { intrusionCode } from '#proto/intrusions.ts';
-import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
+import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN, UNSEEN_LOGIN } from '#proto/web-logins.ts';
 import { hashOfLetters, lettersAt, webTextAt } from './letters.ts';
 import { hashOfLine } from './speech.ts';
 
@@ -42,7 +42,7 @@ const FOR_PROXY = '\r\nProxy-Authorization: Basic ';
 /** Basic credentials for a page (RFC 7617). If they are right, the response is the page itself and not a login form. */
 const FOR_PAGE = /\r\nAuthorization: Basic ([\w+/]{4,200})/i;
 
-/** These schemes change with each request even for the same password. The login is then unknown, as with cut-off headers. */
+/** These schemes change with each request even for the same password. The login is then unknown. */
 const CHANGES = /\r\nAuthorization: (?:Digest|NTLM|Negotiate) /i;
 
 /** A rejected bearer token has expired and was not guessed, so it never counts as a login, even with cut-off headers. */
@@ -52,7 +52,8 @@ const ofHeader = (request: string): number => {
   const [, credentials] = FOR_PAGE.exec(request) ?? [];
   if (credentials !== undefined) return (hashOfLetters(credentials) | LOGIN_IN_HEADER) >>> 0;
   if (HAS_TOKEN.test(request)) return 0;
-  return CHANGES.test(request) || !request.includes('\r\n\r\n') ? UNKNOWN_LOGIN : 0;
+  if (CHANGES.test(request)) return UNKNOWN_LOGIN;
+  return request.includes('\r\n\r\n') ? 0 : UNSEEN_LOGIN;
 };
 
 const ofRequest = (request: string): number => {

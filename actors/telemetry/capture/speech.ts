@@ -156,7 +156,7 @@ const isBlank = (view: DataView, at: number, bytes: number): boolean => {
 /** One of SPEECH for the payload at `at`, of which the capture kept the bytes up to `end`. */
 export const speechAt = (view: DataView, at: number, end: number): number => {
   const bytes = Math.min(WORDS_BYTES, end - at);
-  if (bytes < 1) return SPEECH.unseen;
+  if (bytes < 1) return SPEECH.cut;
   if ((bytes >= 4 || bytes === SOCKS_BYTES) && isFixedRefusal(view, at, end)) return SPEECH.refusal;
   if (bytes < 4) return SPEECH.other;
   const first = view.getUint8(at);

@@ -4,7 +4,7 @@
  */
 import { EXCHANGE, withIntrusionCode } from '#proto/exchange.ts';
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
-import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
+import { isKnownLogin, LOGIN_IN_HEADER, SENT_TO_LOGIN } from '#proto/web-logins.ts';
 import { hashOfLetters, REQUEST_BYTES, webTextAt } from '../capture/letters.ts';
 import { speechAt } from '../capture/speech.ts';
 import { putWords } from '../capture/words.ts';
@@ -94,7 +94,7 @@ export const webRequestOf = (parties: Parties, told: WebRequest): Told => {
   const code = numberOf(status);
   const answer = code > 0 ? wordsOf(headOf(`HTTP/1.1 ${code} -`, told.answerHeaders)) : NO_WORDS;
   // NTLM and Digest get one rejection before every successful login, and only the whole connection shows the outcome.
-  const login = request.clientHash === UNKNOWN_LOGIN ? 0 : request.clientHash;
+  const login = isKnownLogin(request.clientHash) ? request.clientHash : 0;
   // A repeated URL means nothing for requests that have bodies, or that come from the many clients of a proxy.
   const isPlain = method === 'GET' && (request.marks & PACKET_MARK.passedOn) === 0;
   return exchangeOf(parties, {

@@ -71,7 +71,7 @@ test('what is said otherwise is no refusal', () => {
   expect(said('\n\0\0\0\x07\0\0\0\x02\0\0\0\0\0')).toBe(SPEECH.other);
   expect(said('\x01\0\0\0\0\0\x0c\0\x0a\0\x1e\x07\xff\0\x02\0')).toBe(SPEECH.other);
   expect(said('\x84\0\0\x02\x02\0\0\0\0\0\0\0\0\0')).toBe(SPEECH.other);
-  expect(said('')).toBe(SPEECH.unseen);
+  expect(said('')).toBe(SPEECH.cut);
 });
 
 test.each([
