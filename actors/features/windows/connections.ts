@@ -8,7 +8,7 @@ import { OVERTAKEN_S_MAX } from './overtaken.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
 import { isBeforeLogin, LOGIN, SMALL_BYTES } from './ssh-logins.ts';
-import { expectPayload } from './stalls.ts';
+import { expectPayload, isEarlyAck } from './stalls.ts';
 import { followTcp } from './tcp.ts';
 import { clearTurn, newTurn, type Turn } from './turn.ts';
 
@@ -200,7 +200,6 @@ export const follow = (table: Connections, p: Segment): Turn => {
     if (lightest > 0) table.weights[at + E.lightest] = lightest;
     return turn;
   }
-  table.words[at + E.lastSecond] = p.second;
   turn.idleSeconds = idle;
   turn.fromInitiator = (table.words[at + E.initiator]! | 0) === source;
   if (opens && state === STATE.unaskedAnswer && turn.fromInitiator && idle <= OVERTAKEN_S_MAX) {
@@ -210,6 +209,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
     turn.isLateSyn = true;
     return turn;
   }
+  if (turn.fromInitiator || !isEarlyAck(table, at, p)) table.words[at + E.lastSecond] = p.second;
   if (p.protocol === TCP) {
     followTcp(table, at, p, source, destination);
     turn.initiatorBytes = table.words[at + E.bytes]!;

@@ -1,5 +1,5 @@
 /** Clients that keep a server waiting: by requests that never end, and by answers that they do not read. */
-import { PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
+import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { TLS_WEB_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 import { type Connections, E, STATE, WAIT } from './conversation.ts';
 import type { Segment } from './segment.ts';
@@ -34,6 +34,16 @@ const isRetransmission = ({ words }: Connections, at: number, p: Segment): boole
   if (ahead > 0 && ahead <= p.payloadBytes) words[at + E.wait] = end | waitOf(words, at);
   return ahead <= 0 && ahead >= -RESENT_BYTES_MAX;
 };
+
+/**
+ * Whether the responder's segment `p` only acknowledges payload that the sensor has yet to see. It must not end the pause that precedes
+ * that payload.
+ */
+export const isEarlyAck = ({ words }: Connections, at: number, p: Segment): boolean =>
+  p.payloadBytes === 0 &&
+  p.tcpFlags === TCP_FLAG.ack &&
+  words[at + E.state] === STATE.complete &&
+  ((p.acknowledgement << WAIT_BITS) - (words[at + E.wait]! & ~WAIT_MASK)) >> WAIT_BITS > 0;
 
 const isWordAfterPause = ({ turn }: Connections, p: Segment): boolean =>
   turn.idleSeconds >= SILENCE_MIN_S && p.payloadBytes > 0 && p.payloadBytes <= WORD_BYTES_MAX;

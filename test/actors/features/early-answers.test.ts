@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { QUESTION } from '#proto/flow-batch.ts';
 import { halfOpen } from '#proto/unsolicited.ts';
 import {
+  ACK,
   lastWindow,
   type Packet,
   rowsOf,
@@ -77,4 +78,13 @@ test('a resolver whose responses were seen first is known to its client when it 
   const retries = times(640, (k) => lookup(100 + k, 40_000 + k).slice(1));
   const windows = windowsOf([...times(5, (k) => lookup(k, 50_000 + k)), ...retries]);
   expect(lastWindow(windows, 'destination', SERVER, 1_000).of('unansweredUdp')).toBeLessThan(15);
+});
+
+test('a request stalls although the acknowledgement of each of its parts is seen first', () => {
+  const slow = times(20, (k) => {
+    const opened = session(k, CLIENT, 50_000 + k, SERVER, 80, 140).slice(0, 4);
+    const ack = { ...opened[1]!, flags: ACK, sequence: 901, acknowledgement: 251, atMs: 5_000 };
+    return [...opened, ack, { ...opened[3]!, sequence: 241, payload: 10, atMs: 5_001 }];
+  }).toSorted((a, b) => a.atMs - b.atMs);
+  expect(lastWindow(windowsOf(slow), 'source', CLIENT, 10_000).of('stalls')).toBe(20);
 });
