@@ -3,7 +3,7 @@
  * would block all of them.
  */
 import { PACKET_MARK } from '#proto/flow-batch.ts';
-import { isInternalAt, isLocalAt } from '#proto/private-networks.ts';
+import { isInternalAt, isPrivateAt } from '#proto/private-networks.ts';
 import { areVaried, countBits, sizeClassOf } from './answer-sizes.ts';
 import { isAnsweredFlood, type Repeats } from './repeats.ts';
 import type { Segment } from './segment.ts';
@@ -73,10 +73,12 @@ export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataV
     clients.systems |= UNPROVEN_SYSTEM;
   }
   const isPassedOn = (p.webMarks & PACKET_MARK.passedOn) !== 0;
-  if (isPassedOn && isInternalAt(p.home, view, p.sourceAt, p.destinationAt))
+  if (isPassedOn && isInternalAt(p.home, view, p.sourceAt, p.destinationAt)) {
     clients.proxySecond = p.second;
-  // Local addresses are skipped: all internal machines browse, and an internal router is recognised by its many servers.
-  if (turn.readBytes === 0 || !isWeb(turn) || isLocalAt(p.home, view, p.sourceAt)) return;
+  }
+  // Private addresses are skipped: all internal machines browse, and an internal router is recognised by its many servers.
+  // Named ones are not, because the public addresses of the site's NAT gateways are among them.
+  if (turn.readBytes === 0 || !isWeb(turn) || isPrivateAt(view, p.sourceAt)) return;
   const size = sizeClassOf(turn.readBytes);
   if (size === 0) return;
   turnPeriod(clients, p.second);

@@ -106,6 +106,24 @@ test('a public rsync mirror in a named network is no exposed data store', async 
   expect(await answersTo(readFromOutside(873), PUBLIC_V4, NAMED)).toEqual([]);
 });
 
+test('a flood from behind a NAT whose address is named does not get all its users dropped', async () => {
+  const stage: Stage = (scene) => {
+    const ends = { client: scene.inside(1), server: scene.inside(2), port: 443, tripUs: 500 };
+    const reader = talk(scene, { ...ends, atUs: scene.beganUs - 20e6 });
+    reader.open();
+    for (let k = 0; k < 16; k += 1) {
+      reader.say('client', 400, '\x17\x03\x03');
+      reader.say('server', Math.round(1_100 * 1.4 ** k), '\x17\x03\x03');
+    }
+    for (let k = 0; k < 3_000; k += 1) {
+      const line = talk(scene, { ...ends, clientPort: 20_000 + k, atUs: scene.beganUs + k * 1e3 });
+      line.open();
+      line.close('client');
+    }
+  };
+  expect(await answersTo(stage, PUBLIC_V4, NAMED)).toEqual(['dos: rate_limit']);
+});
+
 test('a decision about a named host is replayed from its evidence alone', async () => {
   const { payload, evidence } = (await runOf(asking(400, 3_600), PUBLIC_V4, NAMED)).told[0]!;
   const again = replay(payload, JSON.parse(Buffer.from(evidence).toString()), (...asked) =>
