@@ -17,7 +17,7 @@ const STALL_MS = 60_000;
 const refusalAt = (offset: number): KafkaRefusal =>
   new KafkaRefusal({
     permanent: false,
-    reason: `its broker sends nothing from offset ${offset} on, although it has later records`,
+    reason: `its broker sends nothing from offset ${offset} on, although the partition does not end there`,
     remedy: `check its log with kafka-dump-log.sh. If it is damaged, ${INTACT_REPLICA}, or give the damaged records up with kafka-delete-records.sh`,
   });
 
