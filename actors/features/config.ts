@@ -103,7 +103,7 @@ export const config = z.strictObject({
     .max(256)
     .default([])
     .describe(
-      "The site's own public IPv4 and IPv6 networks, in CIDR notation. All engines treat their hosts as internal, like those with private addresses",
+      "The site's own public IPv4 and IPv6 networks, in CIDR notation. Their hosts count as internal, like those with private addresses",
     ),
   flowTimeoutMs: z
     .int()
