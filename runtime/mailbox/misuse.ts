@@ -1,7 +1,9 @@
-/** Refuses the ways of sending that the types forbid, for programs that no compiler checks. */
+/** Refuses or warns of the ways of sending that the types forbid, for programs that no compiler checks. */
 import { type Declaration, isDelivery, isQuestion } from '#native/lanes/fields.ts';
 import { oncePer } from '#proto/once-per.ts';
 import type { Address } from '../actor.ts';
+import type { ActorContext } from './actor-context.ts';
+import type { Host } from './host.ts';
 
 export type Verb = 'tell' | 'ask' | 'deliver';
 /** How each kind of message of an address is sent. */
@@ -44,4 +46,42 @@ export const checkAddress = (to: Address): void => {
       ? 'the result of a start is not an address: check its `ok` and use its `value`'
       : 'this object is not an address: use what `address` or `start` returns',
   );
+};
+
+const warnedOn = oncePer((_: Host) => new Set<string>());
+
+/** A thread logs each text once, because a mistake repeats with every message, and in every actor of the same module. */
+export const warnOnce = (host: Host, actor: ActorContext, text: string): void => {
+  const warned = warnedOn(host);
+  if (warned.has(text)) return;
+  warned.add(text);
+  host.log(actor, 'warn', text);
+};
+
+const IF_PLAIN = {
+  ask: '`question`, so it is never answered',
+  deliver: '`delivery`, so it is never acknowledged, and later deliveries wait behind it',
+};
+
+/** The warning for a plain message that is asked or delivered. Its receiver still handles it. */
+export const plainText = ({ name }: Address, kind: string, used: keyof typeof IF_PLAIN): string =>
+  `${kind} of ${name} is not declared with ${IF_PLAIN[used]}`;
+
+const REPLY_TO = '`replyTo` of a message declared with `question`';
+const FIRST_ARGUMENT = {
+  reply: REPLY_TO,
+  whenCancelled: REPLY_TO,
+  confirm: '`delivery` of a message declared with `delivery`',
+};
+
+/** Reports a wrong first argument. Only a missing one throws, because the call can go on with any other. */
+export const wrongArgument = (
+  host: Host,
+  actor: ActorContext,
+  call: keyof typeof FIRST_ARGUMENT,
+  given: unknown,
+): void => {
+  const text = `the first argument of fx.${call} must be the ${FIRST_ARGUMENT[call]}`;
+  if (given === undefined || given === null) throw new TypeError(`${text}, not ${given}`);
+  warnOnce(host, actor, text);
 };

@@ -29,7 +29,7 @@ import type { OutEnvelope } from './envelope.ts';
 import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Message } from './message.ts';
-import { checkVerb } from './misuse.ts';
+import { checkVerb, plainText, warnOnce, wrongArgument } from './misuse.ts';
 import type { OwnMessages } from './own-messages.ts';
 import { PROGRAM } from './program-questions.ts';
 import type { Receipts } from './receipts.ts';
@@ -98,9 +98,10 @@ export class Sink {
 
   ask(to: Address, message: Message, resume: Message, deadlineMs?: number, key?: string): void {
     const route = this.routes.to(to);
+    const verb = route.verbs.get(message.kind);
+    if (verb === 'deliver') checkVerb(route.verbs, to, message.kind, 'ask');
     // A plain message is handled, although it cannot be answered.
-    if (route.verbs.get(message.kind) === 'deliver')
-      checkVerb(route.verbs, to, message.kind, 'ask');
+    if (verb === 'tell') warnOnce(this.host, this.mailbox, plainText(to, message.kind, 'ask'));
     const { pool } = route;
     const asked = { message, resume, deadlineMs, key };
     if (pool === undefined) return this.mailbox.asking.ask(route, to.name, asked);
@@ -114,6 +115,7 @@ export class Sink {
   }
 
   whenCancelled(to: ReplyTo<unknown>, message: Message): void {
+    if (to?.ask === undefined) wrongArgument(this.host, this.mailbox, 'whenCancelled', to);
     this.mailbox.cancellations.add(to, message);
     this.mailbox.wakeAt(to.dueMs ?? Number.POSITIVE_INFINITY);
   }
@@ -121,9 +123,10 @@ export class Sink {
   deliver(to: Address, message: Message, n: number, resume: Message): void {
     const keeper = this.routes.keeperOf(to);
     const route = keeper ?? this.routes.to(to);
+    const verb = route.verbs.get(message.kind);
     // A keeper stores only deliveries. Other actors also handle a plain message, but take the number of a question for its deadline.
-    if (keeper !== undefined || route.verbs.get(message.kind) === 'ask')
-      checkVerb(route.verbs, to, message.kind, 'deliver');
+    if (keeper !== undefined || verb === 'ask') checkVerb(route.verbs, to, message.kind, 'deliver');
+    if (verb === 'tell') warnOnce(this.host, this.mailbox, plainText(to, message.kind, 'deliver'));
     if (route.pool !== undefined && route.pool.place.route !== 'consistent-hash') {
       throw new TypeError(
         `${to.name}: a delivery needs one receiver: a member, or consistent-hash`,
@@ -134,6 +137,8 @@ export class Sink {
   }
 
   confirm(delivery: Delivered): void {
+    if (delivery?.from === undefined || delivery.n === undefined)
+      wrongArgument(this.host, this.mailbox, 'confirm', delivery);
     this.mailbox.receipts.confirm(delivery);
   }
 
@@ -143,6 +148,7 @@ export class Sink {
   }
 
   reply(to: ReplyTo<unknown>, answer: object): void {
+    if (to?.ask === undefined) wrongArgument(this.host, this.mailbox, 'reply', to);
     this.mailbox.deadlines.answered(to);
     this.mailbox.cancellations.answered(to);
     if (to.from === PROGRAM) this.replyToProgram(to, answer);

@@ -51,6 +51,37 @@ test('the result of a start is not an address', async () => {
   );
 });
 
+const warningsOf = (path: string): readonly string[] =>
+  seen.flatMap((event) => (event.kind === 'log' && event.path === path ? event.text : []));
+
+test('a whole message in place of its `replyTo` or `delivery` is named once, and stops nobody', async () => {
+  await system.start(scripted, lineOf('hasty'));
+  const error = await errorOf('hasty', ({ fx }) => {
+    for (const message of [{ kind: 'who' }, { kind: 'transfer', from: 0 }]) {
+      fx.reply(message, { path: '' });
+      fx.confirm(message);
+      fx.whenCancelled(message, { kind: 'cancelled' });
+    }
+    fx.log('info', 'done');
+  });
+  expect(error).toBeUndefined();
+  await until(() => warningsOf('hasty').includes('done'));
+  expect(warningsOf('hasty')).toEqual([
+    'the first argument of fx.reply must be the `replyTo` of a message declared with `question`',
+    'the first argument of fx.confirm must be the `delivery` of a message declared with `delivery`',
+    'the first argument of fx.whenCancelled must be the `replyTo` of a message declared with `question`',
+    'done',
+  ]);
+});
+
+test.each<[string, Script]>([
+  ['reply', ({ fx }) => fx.reply(undefined, {})],
+  ['confirm', ({ fx }) => fx.confirm(undefined)],
+])('the crash of a %s to undefined says what is missing', async (name, script) => {
+  await system.start(scripted, lineOf(name));
+  expect(await errorOf(name, script)).toMatch(`the first argument of fx.${name} must be the`);
+});
+
 const MISSENT: { readonly [name: string]: readonly [Script, string] } = {
   'told-job': [
     ({ fx, to }) => fx.tell(to('host'), { kind: 'job', key: '', n: 1 }),
@@ -81,16 +112,24 @@ test.each(Object.entries(MISSENT))(
   },
 );
 
-test('an actor may send in another way than declared what is handled all the same', async () => {
+test('an actor may ask or deliver a plain message, which is handled, and is warned once', async () => {
   await system.start(scripted, lineOf('lax'));
   await system.start(scripted, lineOf('lenient'));
   const error = await errorOf('lax', ({ fx, to }) => {
     const plain = { kind: 'note', key: '', n: 1, text: '' };
     fx.deliver(to('lenient'), plain, 1, { kind: 'sent' });
     fx.ask(to('lenient'), plain, { kind: 'asked' });
+    fx.deliver(to('lenient'), plain, 2, { kind: 'sent' });
+    fx.log('info', 'done');
   });
   expect(error).toBeUndefined();
-  expect(await counted(system, 'lenient', 'note', 2)).toBe(2);
+  expect(await counted(system, 'lenient', 'note', 3)).toBe(3);
+  await until(() => warningsOf('lax').includes('done'));
+  expect(warningsOf('lax')).toEqual([
+    'note of scripted is not declared with `delivery`, so it is never acknowledged, and later deliveries wait behind it',
+    'note of scripted is not declared with `question`, so it is never answered',
+    'done',
+  ]);
 });
 
 test('the program may send any message to a local actor in either way', async () => {
