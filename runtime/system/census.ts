@@ -7,7 +7,7 @@ import { metricsBytes } from '../metrics/metrics.ts';
 import type { StartFailure } from '../outcomes.ts';
 import { SPEAKING } from '../remote/spread.ts';
 import type { ChildSpec, SupervisorSpec } from '../spec.ts';
-import { type ActorPlace, actorsOf, hostOf, joinPath, placesOf } from './directory.ts';
+import { type ActorPlace, actorsOf, hostOf, joinPath, placesOf, threadHint } from './directory.ts';
 import type { Member } from './member.ts';
 import { groupAt, withChild, withoutChild } from './supervision-tree.ts';
 
@@ -181,7 +181,9 @@ export class Census {
     const host = this.hostAt(home);
     const isOwn = spec.thread === 'own' || (spec.thread === SPEAKING && this.isOnlyNode);
     if (!isOwn && host === undefined) {
-      throw new Refusal('failed', `${path}: thread ${spec.thread} is not a running actor`);
+      const running = this.members.map((m) => m.place);
+      const hint = threadHint(running, path, spec.thread);
+      throw new Refusal('failed', `${path}: thread ${spec.thread} is not a running actor${hint}`);
     }
     const thread = host?.place.thread ?? this.freeThreads.shift() ?? this.threads;
     if (thread === this.threadsMax) {

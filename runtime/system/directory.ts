@@ -65,6 +65,16 @@ export const isAtOrBelow = (top: string, path: string): boolean =>
 export const hostOf = (path: string, thread: string): string =>
   thread.startsWith('.') ? thread.slice(1) : joinPath(parentOf(path), thread);
 
+/** Ends the error for a `thread` that names none of `places`. Often it names an actor of another group, or a group or pool. */
+export const threadHint = (places: readonly ActorPlace[], path: string, thread: string): string => {
+  const name = thread.slice(thread.lastIndexOf('.') + 1);
+  const meant =
+    places.find((p) => isAtOrBelow(hostOf(path, thread), p.path)) ??
+    places.find((p) => p.path.split('.').includes(name));
+  const where = thread.startsWith('.') ? '' : ' in the same group';
+  return meant === undefined ? where : `${where}; did you mean .${meant.path}?`;
+};
+
 /** Numbers actors and threads. Throws a RangeError for a thread that names no earlier actor. */
 export const placesOf = (root: SupervisorSpec): readonly ActorPlace[] => {
   const places: ActorPlace[] = [];
@@ -73,7 +83,8 @@ export const placesOf = (root: SupervisorSpec): readonly ActorPlace[] => {
     const home = hostOf(path, spec.thread);
     const host = spec.thread === 'own' ? undefined : places.find((p) => p.path === home);
     if (spec.thread !== 'own' && host === undefined) {
-      throw new RangeError(`${path}: thread ${spec.thread} is not an earlier actor`);
+      const hint = threadHint(places, path, spec.thread);
+      throw new RangeError(`${path}: thread ${spec.thread} is not an earlier actor${hint}`);
     }
     if (places.some((p) => p.path === path)) throw new RangeError(`${path}: name is taken`);
     const thread = host?.thread ?? threads++;

@@ -78,6 +78,17 @@ test('a thread that names no earlier sibling, and a name given twice, are refuse
   expect(() => placesOf(supervisor('r', [a('x'), a('x')]))).toThrow('x: name is taken');
 });
 
+test('a thread that names an actor of another group, or a group, is refused with the path to write', () => {
+  const tree = (thread: string) =>
+    supervisor('r', [a('x'), supervisor('g', [a('y')]), supervisor('h', [a('z', { thread })])]);
+  expect(() => placesOf(tree('x'))).toThrow(
+    'h.z: thread x is not an earlier actor in the same group; did you mean .x?',
+  );
+  expect(() => placesOf(tree('.y'))).toThrow(/thread .y is not an earlier actor; .* \.g\.y\?$/);
+  expect(() => placesOf(tree('.g'))).toThrow('did you mean .g.y?');
+  expect(() => placesOf(tree('w'))).toThrow(/in the same group$/);
+});
+
 test('exactly the lanes of sends are laid, with ways back for answers, and mailboxes are shared out', () => {
   const specs = [a('p', { mailbox: { depth: 10, onFull: 'fail' } }), a('q'), a('r')];
   const flat = placesOf(supervisor('root', specs));

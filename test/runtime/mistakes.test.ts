@@ -179,6 +179,13 @@ test('a timeout whose text is no number sets no limit', async () => {
   expect(numbersOf(system, 'vague')?.counters.asked).toBe(1);
 });
 
+test('a start whose thread names an actor of another group fails with the path to write', async () => {
+  const started = await system.start(scripted, { name: 'apart', children: [lineOf('inner')] });
+  expect(started.ok || started.reason).toBe(
+    'apart.inner: thread host is not a running actor in the same group; did you mean .host?',
+  );
+});
+
 test('a start whose module has none of the messages of the address succeeds, with one warning', async () => {
   const other = address('other', { go: {} });
   for (const name of ['mixed-up', 'mixed-up-too']) {
