@@ -119,7 +119,6 @@ class Running {
       this.report({ kind: 'dead', letter }),
     );
     this.tells = new ProgramTells(this.population, (m, n) => this.letters.left(m, n));
-    this.calls = programCalls(this.population, this.tells);
     this.witness = openWitness(spec.node, spec.seed ?? 1, (path, { level, text }) =>
       this.log(level, text, path),
     );
@@ -138,6 +137,7 @@ class Running {
       removed: (members) => this.forget(members),
       warn: (text) => this.log('warn', text),
     });
+    this.calls = programCalls(this.population, this.tells, this.children.misfits);
     this.guests = new GuestPlaces(this.population, (text) => this.log('warn', text));
     const limits = { silentMs: spec.silentMs ?? SILENT_MS, offHeapMb: spec.offHeapMb };
     this.watchdog = watchOver(this.population, limits, {
@@ -181,7 +181,7 @@ class Running {
     await this.control;
     await this.deciders.load(this.spec.root);
     await this.population.load();
-    for (const one of this.population.unresolved) log('warn', `address finds nobody: ${one}`);
+    this.children.misfits.checkSends();
     for (const text of heapWarnings(this.spec.memoryMb)) log('warn', text);
     if (this.stopping === undefined) this.supervision.startAll();
   }

@@ -16,6 +16,7 @@ import { type ChildSpec, SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
 import { Refusal } from './census.ts';
 import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
 import { CLOSE_MS, dropFolders, type Member } from './member.ts';
+import { Misfits } from './misfits.ts';
 import type { Population } from './population.ts';
 import { drainOne } from './shutdown.ts';
 import { closedAfterCrash } from './stopping.ts';
@@ -48,6 +49,7 @@ type Line = {
 const stoppedEarly = (path: string): Error => new Error(`${path} was stopped while it started`);
 
 export class Children {
+  readonly misfits: Misfits;
   private readonly spec: SystemSpec;
   private readonly population: Population;
   private readonly supervision: Supervision;
@@ -55,8 +57,6 @@ export class Children {
   private readonly vacancies: Vacancies;
   /** In start order. If several have the same path, all but the last are ending. */
   private readonly lines = new Set<Line>();
-  /** The names of the addresses that `checkModule` has warned of. */
-  private readonly doubted = new Set<string>();
 
   constructor(
     spec: SystemSpec,
@@ -68,6 +68,7 @@ export class Children {
     this.population = population;
     this.supervision = supervision;
     this.on = on;
+    this.misfits = new Misfits(population, on.warn);
     this.vacancies = new Vacancies(population, on.warn);
   }
 
@@ -162,22 +163,8 @@ export class Children {
     if (addressed.length === 0) throw new TypeError(`${line.path} has no ${of.name}`);
     await this.population.welcome(line.members, () => this.checkWanted(line), line.stopped.promise);
     this.checkWanted(line);
-    this.checkModule(line, of, addressed);
+    this.misfits.check(line.path, of, addressed);
     return { begun };
-  }
-
-  /**
-   * Messages travel by their position in the declaration, so another actor's module would read them as messages of its own. This is
-   * only a warning, because a program may name the same messages differently, or use the address only to watch and stop the child.
-   */
-  private checkModule({ path }: Line, { name, kinds }: Wanted, addressed: readonly Member[]): void {
-    const knows = ({ place }: Member): boolean =>
-      kinds.some((kind) => kind in this.population.protocols.get(place.index)!);
-    if (kinds.length === 0 || addressed.some(knows) || this.doubted.has(name)) return;
-    this.doubted.add(name);
-    this.on.warn(
-      `${path} declares none of the messages of ${name}: is its \`module\` the right one?`,
-    );
   }
 
   private checkWanted({ path, ending }: Line): void {

@@ -37,6 +37,9 @@ export type Found =
   | { readonly found: 'none' }
   | { readonly found: 'many'; readonly paths: readonly string[] };
 
+export const indicesOf = (found: Found): readonly number[] =>
+  found.found === 'pool' ? found.members : found.found === 'one' ? [found.index] : [];
+
 export const joinPath = (parent: string, name: string): string =>
   parent === '' ? name : `${parent}.${name}`;
 

@@ -15,6 +15,8 @@ export type Member = {
   restarts: number;
   /** The layouts of its messages (sendings.ts), once its first thread has reported them. */
   layouts?: string;
+  /** The name of its module's own address, which is reported with the layouts. */
+  address?: string;
 };
 
 /** The path of the child with which these actors were started at run time. */

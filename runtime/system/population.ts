@@ -52,8 +52,8 @@ const isShown = ({ at, origin }: ActorPlace): boolean => at === undefined && ori
 
 export class Population {
   readonly census: Census;
-  /** Addresses in `sends` that match no actor. */
-  unresolved: readonly string[] = [];
+  /** The `sends` of the initial tree, and the addresses among them that match no actor. */
+  sends: { all: readonly Sending[]; unresolved: readonly string[] } = { all: [], unresolved: [] };
   readonly sightings: Sightings;
   readonly loadWith: LoadOf;
   private readonly spec: SystemSpec;
@@ -163,7 +163,7 @@ export class Population {
     const specs = this.members.map((m) => m.spec);
     const laid = layLanes(this.census.places, specs, sendings, this.spec.lanes ?? LANE_DEFAULTS);
     this.links.lay(laid);
-    this.unresolved = laid.unresolved;
+    this.sends = { all: sendings, unresolved: laid.unresolved };
   }
 
   /** Sends the lanes to a thread that has loaded its modules, and fetches the protocols of its actors. */
@@ -173,9 +173,10 @@ export class Population {
 
   private async ask(thread: Thread, members: readonly Member[]): Promise<void> {
     const protocols = await thread.control.protocols(members.map((m) => m.place.index));
-    for (const [k, { index, declaration, layouts }] of protocols.entries()) {
+    for (const [k, { index, address, declaration, layouts }] of protocols.entries()) {
       this.protocols.set(index, declaration);
       members[k]!.layouts = layouts;
+      members[k]!.address = address;
     }
   }
 

@@ -8,8 +8,10 @@ import type { Message } from '../mailbox/message.ts';
 import { checkAddress, checkVerb, type Verb, verbsOf } from '../mailbox/misuse.ts';
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from '../mailbox/router.ts';
-import { type Found, resolve } from './directory.ts';
+import { wantedOf } from '../mailbox/starting.ts';
+import { type Found, indicesOf, resolve } from './directory.ts';
 import type { Member } from './member.ts';
+import type { Misfits } from './misfits.ts';
 import type { Population } from './population.ts';
 import type { ProgramTells } from './program-tells.ts';
 import type { Thread } from './threads.ts';
@@ -87,9 +89,7 @@ type Choosing = {
 
 /** Chooses the members of a pool in turn, by load or by key. Actors that have ended permanently are skipped. */
 const receiversOf = (found: Found, message: Message, { population, loadOf, turns }: Choosing) => {
-  const indices =
-    found.found === 'pool' ? found.members : found.found === 'one' ? [found.index] : [];
-  const all = indices.map((index) => population.census.member(index));
+  const all = indicesOf(found).map((index) => population.census.member(index));
   const isThere = (k: number): boolean => !population.isGone(all[k]!);
   if (found.found !== 'pool' || found.pool.route === 'broadcast') {
     return all.filter((_, k) => isThere(k));
@@ -121,7 +121,11 @@ const firstOf = async (outcomes: readonly Promise<ProgramOutcome>[]): Promise<Pr
   return Promise.any(good).catch(({ errors }: AggregateError) => errors.at(-1) as ProgramOutcome);
 };
 
-export const programCalls = (population: Population, tells: ProgramTells): ProgramCalls => {
+export const programCalls = (
+  population: Population,
+  tells: ProgramTells,
+  misfits: Misfits,
+): ProgramCalls => {
   const { call, openAt } = openCalls();
   const loadOf = (member: Member): number => {
     const { index } = member.place;
@@ -137,6 +141,8 @@ export const programCalls = (population: Population, tells: ProgramTells): Progr
     const { replyTo: _, ...fields } = checked as Message & { readonly replyTo?: unknown };
     const found = resolve(population.census.places, '', to.name, to.branch);
     const receivers = receiversOf(found, message, choosing);
+    const fits = receivers.length > 0 && misfits.mayKnow(receivers[0]!, [message.kind]);
+    if (!fits) misfits.checkFound(wantedOf(to), to.branch, found);
     // A local actor handles the program's message however it is declared. Another node would drop it or close the connection.
     const isAway = receivers.length > 0 && receivers.every(({ place }) => place.at !== undefined);
     if (isAway) checkVerb(verbsOf(to.declaration), to, message.kind, verb);

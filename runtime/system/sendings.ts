@@ -90,8 +90,9 @@ export const sendingsOf = (
     if (isService(to)) {
       return { from, actor: to.service, service: 'used', ...ways(to.declaration) };
     }
+    const kinds = Object.keys(to.declaration);
     const branch = to.branch === undefined ? {} : { branch: to.branch };
-    return { from, actor: to.name, ...branch, ...ways(to.declaration) };
+    return { from, actor: to.name, ...branch, kinds, ...ways(to.declaration) };
   });
   return [...offered, ...sent];
 };

@@ -63,6 +63,8 @@ export type Resident = {
 /** What a thread has found in the module of an actor. */
 export type Protocol = {
   readonly index: number;
+  /** The name of the actor's own address. */
+  readonly address: string;
   readonly declaration: Declaration;
   /** See `layoutsOf` (sendings.ts). */
   readonly layouts: string;
@@ -107,6 +109,8 @@ export type Sending = {
   /** Name of an actor, or of a service. */
   readonly actor: string;
   readonly branch?: string;
+  /** The kinds of messages of an actor's address. */
+  readonly kinds?: readonly string[];
   /** True if the protocol has questions, whose answers need a return lane. */
   readonly answers: boolean;
   /** True if the protocol has deliveries. */

@@ -89,6 +89,7 @@ const load = async (given: Resident, places: readonly ActorPlace[]): Promise<Loa
 
 export const protocolOf = ({ resident, actor }: Loaded): Protocol => ({
   index: resident.index,
+  address: actor.self.name,
   declaration: actor.self.declaration,
   layouts: layoutsOf(actor, resident.config),
 });

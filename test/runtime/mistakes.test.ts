@@ -1,8 +1,10 @@
 /** Mistakes that only the compiler would otherwise catch are named to the sender, and harm no other actor. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { address, type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { fixture } from './driver.ts';
+import { viewer } from './fixtures/protocol.ts';
 import { type Script, scripted } from './fixtures/scripted.ts';
 import { counted, note, numbersOf, run, scriptedLine, to, who } from './scripts.ts';
 
@@ -194,5 +196,30 @@ test('a start whose module has none of the messages of the address succeeds, wit
   const said = seen.flatMap((event) => (event.kind === 'log' ? event.text : []));
   expect(said.filter((text) => text.includes('none of the messages'))).toEqual([
     'mixed-up declares none of the messages of other: is its `module` the right one?',
+  ]);
+});
+
+test('a child of the initial tree that does not fit an address is named once, if that address is used', async () => {
+  const module = fixture('scripted');
+  const children = [
+    // Every scripted actor sends to `host`.
+    { name: 'host', actor: 'scripted', module: fixture('viewer') },
+    { name: 'unused', module, thread: 'host' },
+    { name: 'other', module, thread: 'host' },
+  ];
+  const said: string[] = [];
+  const own = await startSystem({ dataDir: folder.path, spares: 0, children }, (event) => {
+    if (event.kind === 'log') said.push(event.text);
+  });
+  onTestFinished(async () => void (await own.stop()));
+  const other = address('other', { go: {} });
+  for (const _ of [1, 2]) {
+    expect(await own.tell(other, { kind: 'go' })).toBe(true);
+    expect(await own.tell(address(viewer.name, other.declaration), { kind: 'go' })).toBe(false);
+  }
+  expect(said).toEqual([
+    'host declares none of the messages of scripted: is its `module` the right one?',
+    'other declares none of the messages of other: is its `module` the right one?',
+    "host is not found by the address viewer of its module: give it `actor: 'viewer'`",
   ]);
 });

@@ -1,0 +1,68 @@
+/**
+ * Warns of children whose module does not fit an address that is in use. Messages travel by their position in the declaration, so
+ * another actor's module would read them as messages of its own. Nothing is refused, because a program may name the same messages
+ * differently, or use an address only to watch and stop a child.
+ */
+import { type Found, indicesOf, resolve } from './directory.ts';
+import type { Member } from './member.ts';
+import type { Population } from './population.ts';
+import type { Wanted } from './thread.ts';
+
+export class Misfits {
+  private readonly population: Population;
+  private readonly warn: (text: string) => void;
+  /** The names of the addresses that have been warned of. */
+  private readonly doubted = new Set<string>();
+
+  constructor(population: Population, warn: (text: string) => void) {
+    this.population = population;
+    this.warn = warn;
+  }
+
+  /** Checks the `sends` of the initial tree, once its lanes are laid. */
+  checkSends(): void {
+    const { sends, census } = this.population;
+    for (const one of sends.unresolved) this.warn(`address finds nobody: ${one}`);
+    for (const { from, actor: name, branch, kinds = [], service } of sends.all) {
+      if (service !== undefined) continue;
+      const found = resolve(census.places, census.places[from]!.path, name, branch);
+      this.checkFound({ name, kinds }, branch, found);
+    }
+  }
+
+  checkFound(wanted: Wanted, branch: string | undefined, found: Found): void {
+    const members = indicesOf(found).map((index) => this.population.census.member(index));
+    if (members.length > 0) this.check(members[0]!.place.path, wanted, members);
+    // A path that finds nobody usually belongs to a child that has ended.
+    else if (found.found === 'none' && !branch?.startsWith('.')) this.checkName(wanted.name);
+  }
+
+  /** `addressed` are the actors at or below `path` to which the address leads. */
+  check(path: string, { name, kinds }: Wanted, addressed: readonly Member[]): void {
+    if (kinds.length === 0 || addressed.some((member) => this.mayKnow(member, kinds))) return;
+    const text = `${path} declares none of the messages of ${name}: is its \`module\` the right one?`;
+    this.doubt(name, text);
+  }
+
+  /** An actor whose module has not been loaded yet may know any message. */
+  mayKnow({ place }: Member, kinds: readonly string[]): boolean {
+    const declaration = this.population.protocols.get(place.index);
+    return declaration === undefined || kinds.some((kind) => kind in declaration);
+  }
+
+  private checkName(name: string): void {
+    const isMeant = ({ place, address }: Member): boolean =>
+      address === name && place.actor !== name && place.origin === undefined;
+    const place = this.population.members.find(isMeant)?.place;
+    if (place === undefined) return;
+    const path = place.pool?.path ?? place.path;
+    const text = `${path} is not found by the address ${name} of its module: give it \`actor: '${name}'\``;
+    this.doubt(name, text);
+  }
+
+  private doubt(name: string, text: string): void {
+    if (this.doubted.has(name)) return;
+    this.doubted.add(name);
+    this.warn(text);
+  }
+}
