@@ -6,6 +6,12 @@ type Listener = (event: { readonly data: unknown }) => void;
 
 export const endpoint = (port: MessagePort): Endpoint => {
   const listeners = new Map<unknown, (data: unknown) => void>();
+  // comlink keeps an endpoint for as long as its proxy lives, and its listener holds the unanswered calls. Their callers hold the
+  // proxy, so a thread that ended during a call would keep them, their messages and the whole system in memory for ever.
+  port.once('close', () => {
+    for (const relay of listeners.values()) port.off('message', relay);
+    listeners.clear();
+  });
   return {
     postMessage: (message, transfer) => port.postMessage(message, (transfer ?? []) as never),
     addEventListener: (_type, listener) => {
