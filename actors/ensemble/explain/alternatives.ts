@@ -120,13 +120,22 @@ const answerTo = (
   return `${rule.action} ${addressOf(rule)}`;
 };
 
+/** The evidence of a window for which `copes` holds. */
+const coping = z.object({
+  subject: z.object({ side: z.literal('destination'), variedAnswers: z.literal(1) }),
+});
+
 /** Further reasons that may have prevented a drop; see `isDroppable`. */
 const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
   const accusers = accusersIn(evidence) ?? accusersOfVote(payload);
   if (payload.type === 'dos' && !accusers.includes('rules')) {
     return ', or no rule reported it by itself';
   }
-  return accusers.length < ACCUSERS_MIN ? ', or fewer than two engines flagged it' : '';
+  if (accusers.length >= ACCUSERS_MIN) return '';
+  const isExcused = accusersOfVote(payload).includes('math') && coping.safeParse(evidence).success;
+  return isExcused
+    ? ', or fewer than two engines flagged it: math saw a rise in traffic, which does not count while the server copes'
+    : ', or fewer than two engines flagged it';
 };
 
 const presumed = z.object({ subject: z.object({ presumedLogins: z.number() }) });

@@ -59,6 +59,19 @@ test('for command and control, the doubt is about dropping the server', () => {
   );
 });
 
+test('where math flagged only a rise that the server copes with, that is the reason for no drop', () => {
+  const engines = [voice('rules', 0.95, 0.6), voice('math', 0.97, 0.4)];
+  const payload = payloadOf({ type: 'dos', dst_ip: TARGET, spoofable: true, engines });
+  const wordsFor = (side: string, accusers: readonly string[]): string => {
+    const evidence = { settings, unreached, accusers, subject: { side, variedAnswers: 1 } };
+    const anomaly = anomalyOf('dos', { payload, evidence });
+    return explain(knownOf({ anomaly }), SITE).alternatives.join(' ');
+  };
+  expect(wordsFor('destination', ['rules'])).toContain('the server copes');
+  expect(wordsFor('destination', ['math', 'rules'])).not.toContain('the server copes');
+  expect(wordsFor('source', ['rules'])).not.toContain('the server copes');
+});
+
 test('an expected callback is allowed at its server', () => {
   const judgement = { word: 'expected', by: 'anna', reason: '', atMs: AT_MS };
   const anomaly = anomalyOf('malware_c2', { policy: null }, { judgement });
