@@ -175,6 +175,8 @@ export const PACKET_MARK = {
   parts: 0x40,
   /** An HTTP request that a proxy has forwarded. */
   passedOn: 0x80,
+  /** An HTTP response that reports a failure of the server. Only requests have the other meaning of this bit. */
+  failure: 0x80,
 } as const;
 
 /**

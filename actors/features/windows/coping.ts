@@ -16,9 +16,12 @@ const WAIT_MAX_S = 2;
  * Counts a packet for its client or its server. A response counts with the next request or at the close. Times are whole
  * seconds, so a wait of 10 ms counts as one second in one case out of a hundred, which adds up to the same.
  */
-export const countService = (host: Host, turn: Turn): void => {
+export const countService = (host: Host, turn: Turn, payloadBytes: number): void => {
   if (!isWeb(turn)) return;
-  if (turn.waitedSeconds > 0) plus(host, C.waitedS, Math.min(WAIT_MAX_S, turn.waitedSeconds));
+  // A server's event streams to its other clients pause within a response too, so such pauses count only for the client.
+  if (turn.waitedSeconds > 0 && (host.side === 'source' || turn.lastAnswerBytes === payloadBytes)) {
+    plus(host, C.waitedS, Math.min(WAIT_MAX_S, turn.waitedSeconds));
+  }
   if (!turn.asked && !turn.closed) return;
   const bytes = turn.asked ? turn.readBytes : turn.lastAnswerBytes;
   if (bytes > 0 && bytes <= EXCHANGE_BYTES_MAX) plus(host, C.served);
@@ -38,9 +41,11 @@ const isCoping = (host: Host, second: number): boolean => {
   if (requests <= 0 || sum(C.stalls) >= STALLS_MAX) return false;
   const served = sum(C.served);
   const expected = Math.max(UNDER_WAY_MAX, served);
+  // A server whose backlog is full ignores a SYN, and the client sends it again after a second.
+  const connectingS = Math.max(0, sum(C.synOnly) - sum(C.synAck) - UNDER_WAY_MAX);
   return (
     Math.max(requests, sum(C.handshakes)) - served <= expected &&
-    sum(C.waitedS) <= MEAN_WAIT_MAX_S * expected &&
+    sum(C.waitedS) + connectingS <= MEAN_WAIT_MAX_S * expected &&
     sum(C.payloadBytes) <= EXCHANGE_BYTES_MAX * expected
   );
 };

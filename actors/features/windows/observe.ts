@@ -188,7 +188,7 @@ const countParties = (
     if (turn.isOvertaken && !ahead) noteOvertaken(beginner, p.second);
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);
     if (hasNews) countTurn(windows, beginner, turn, port);
-    if (hasNews) countService(beginner, turn);
+    if (hasNews) countService(beginner, turn, p.payloadBytes);
     if (turn.asked || turn.closed) {
       noteRepeat(beginner.repeats, p, turn, windows.settings.repeatsBySize);
       noteAnswerSize(beginner, turn, p.second);
@@ -205,7 +205,7 @@ const countParties = (
   }
   if (target === undefined) return;
   if (hasNews) countTurn(windows, target, turn, port);
-  if (hasNews) countService(target, turn);
+  if (hasNews) countService(target, turn, p.payloadBytes);
   if (turn.completed) noteVisit(target, port, p.second);
   if (hasNews && beginner !== undefined) countBot(windows, view, beginner, target, turn);
   if (ahead) {

@@ -6,6 +6,7 @@ import { type Connections, E, HALF_BITS, LOW_HALF, REFUSALS_MAX, STATE } from '.
 import type { Segment } from './segment.ts';
 import { heedAnswer, heedGap } from './ssh-logins.ts';
 import { heedWait } from './stalls.ts';
+import { CONTROL_BYTES_MAX } from './turn.ts';
 
 const { syn, ack, rst, fin } = TCP_FLAG;
 
@@ -241,6 +242,21 @@ const speechAfter = (known: number, p: Segment): number => {
   return isTelling && (known <= SPEECH.refusal || known === SPEECH.cut) ? p.speech : known;
 };
 
+/** Headers and TLS session tickets fit into this. A server may send them at once, however long the content takes. */
+const PREAMBLE_BYTES_MAX = 4_096;
+/** A client that gets an error loses about this much time until it tries again. */
+const FAILURE_S = 1;
+
+/** Measures how long the client has waited for the responder's payload `p`, which is not counted yet. */
+const measureWait = ({ turn, words }: Connections, at: number, p: Segment): void => {
+  const before = words[at + E.answered]!;
+  const isContent = before <= PREAMBLE_BYTES_MAX && p.payloadBytes > CONTROL_BYTES_MAX;
+  if (before === 0 || isContent) turn.waitedSeconds = turn.idleSeconds;
+  if (p.speech === SPEECH.webAnswer && (p.webMarks & PACKET_MARK.failure) !== 0) {
+    turn.waitedSeconds += FAILURE_S;
+  }
+};
+
 /** Follows the payload of both sides, to find requests and refused logins. */
 const listen = (table: Connections, at: number, p: Segment): void => {
   if (p.payloadBytes === 0) return;
@@ -273,7 +289,7 @@ const listen = (table: Connections, at: number, p: Segment): void => {
     return;
   }
   const isTurn = table.words[at + E.answered] === 0;
-  if (isTurn) turn.waitedSeconds = turn.idleSeconds;
+  measureWait(table, at, p);
   const isOfProxy = table.words[at + E.answerBytes] === PROXY_BYTES;
   if ((p.webMarks & PACKET_MARK.page) !== 0) turn.pages = 1;
   if (table.words[at + E.speech] === SPEECH.ssh) heedAnswer(table, at, p.payloadBytes);

@@ -54,7 +54,7 @@ export type Turn = {
   pages: number;
   /** The time since the conversation's previous packet. */
   idleSeconds: number;
-  /** The same if the packet begins a response, and otherwise 0. */
+  /** The same if the packet begins a response or its content, and otherwise 0. A failure of the server adds to it. */
   waitedSeconds: number;
   /** Logins refused by this packet; negative where a refusal was part of a login that succeeded. */
   refusedLogins: number;
@@ -164,7 +164,7 @@ export const isWeb = ({ speech }: Turn): boolean =>
   speech === SPEECH.secret;
 
 /** A TLS record this short closes a connection or pings a WebSocket. The shortest HTTP/2 request has 34 bytes. */
-const CONTROL_BYTES_MAX = 31;
+export const CONTROL_BYTES_MAX = 31;
 
 export const isRequest = (turn: Turn, payloadBytes: number): boolean =>
   turn.asked &&

@@ -34,6 +34,8 @@ const isRepeated = (text: string): boolean => {
 const PASSED_ON = /\n(?:x-forwarded-for|forwarded|via|cf-connecting-ip|x-real-ip):/i;
 /** An HTML page, whose assets a browser requests next. */
 const PAGE = /\r\ncontent-type: ?text\/html/i;
+/** The statuses with which an overloaded application or its proxy answers. */
+const FAILURE = /^HTTP\/1\.[01] 50[0234]/;
 
 /** A segment with a single header. Browsers send all headers at once. */
 const HEADER = /^[a-z][\w-]{0,40}: ?[^\r\n]{0,80}\r\n$/i;
@@ -64,7 +66,10 @@ export const webMarksAt = (
   text: string = webTextAt(view, at, end, speech),
 ): number => {
   if (speech === SPEECH.webAnswer || speech === SPEECH.webError) {
-    return PAGE.test(text.slice(0, ANSWER_BYTES)) ? PACKET_MARK.page : 0;
+    return (
+      (PAGE.test(text.slice(0, ANSWER_BYTES)) ? PACKET_MARK.page : 0) |
+      (FAILURE.test(text) ? PACKET_MARK.failure : 0)
+    );
   }
   if (speech === SPEECH.other) return isHeaderAlone(view, at, end) ? PACKET_MARK.parts : 0;
   if (speech !== SPEECH.webRequest) return 0;

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
-import { talk } from '#test/lab/talk.ts';
+import { type Talk, talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const [STRANGER, VISITOR] = [address('93.184.7.7'), address('45.1.2.3')];
@@ -14,23 +14,33 @@ const actionsOf = async (make: (scene: Scene) => void): Promise<readonly string[
   return incidents.map(({ action }) => action);
 };
 
-type Service = { readonly waitMs: number; readonly bytes: number };
+type Service = {
+  readonly waitMs: number;
+  readonly bytes: number;
+  readonly status?: number;
+  readonly tripUs?: number;
+};
 
 /** After a time with three visits a second, a stranger looks up 100 different objects a second, each over a connection of its own. */
 const batch =
-  ({ waitMs, bytes }: Service) =>
+  ({ waitMs, bytes, status = 200, tripUs = 500 }: Service) =>
   (scene: Scene): void => {
     for (let k = -VISITS; k < 1_200; k += 1) {
       const isQuiet = k < 0;
       const line = talk(scene, {
         ...{ client: isQuiet ? VISITOR : STRANGER, clientPort: 20_000 + k },
-        ...{ server: scene.inside(2), port: 80, tripUs: 500, segmentBytes: 40_000 },
+        ...{
+          server: scene.inside(2),
+          port: 80,
+          tripUs: isQuiet ? 500 : tripUs,
+          segmentBytes: 40_000,
+        },
         atUs: scene.beganUs + k * (isQuiet ? 1e6 / 3 : 1e4),
       });
       line.open();
       line.say('client', 120, `GET /?id=${10_000 + k} HTTP/1.1\r\n`);
       line.wait(1_000 * (isQuiet ? 5 : waitMs));
-      line.say('server', isQuiet ? 700 : bytes, 'HTTP/1.1 200 OK\r\n');
+      line.say('server', isQuiet ? 700 : bytes, `HTTP/1.1 ${isQuiet ? 200 : status} `);
       line.close('client');
     }
   };
@@ -39,33 +49,63 @@ test.each<[string, string, Service]>([
   ['takes 50 ms', 'rate_limit', { waitMs: 50, bytes: 700 }],
   ['takes 300 ms', 'drop', { waitMs: 300, bytes: 700 }],
   ['no longer answers', 'drop', { waitMs: 5, bytes: 0 }],
+  ['fails at once', 'drop', { waitMs: 5, bytes: 700, status: 502 }],
   ['has to send large files', 'drop', { waitMs: 5, bytes: 80_000 }],
 ])('the only busy client of a server that %s: %s', async (_, action, service) => {
   expect(await actionsOf(batch(service))).toEqual([action]);
 });
 
-const PLAIN = ['GET /health HTTP/1.1\r\n', 'HTTP/1.1 200 OK\r\n'];
-const TLS = ['\x16\x03\x03', '\x16\x03\x03'];
+test('the SYNs that a distant client has under way do not count against its server', async () => {
+  const actions = await actionsOf(batch({ waitMs: 5, bytes: 700, tripUs: 300_000 }));
+  expect(new Set(actions)).toEqual(new Set(['rate_limit']));
+});
 
-/** A stranger makes the same connection 500 times a second. */
+const [GET, OK, TLS] = ['GET /health HTTP/1.1\r\n', 'HTTP/1.1 200 OK\r\n', '\x16\x03\x03'];
+
+type Answer = (line: Talk, k: number) => void;
+
+/** A stranger makes the same connection 500 times a second. The server ignores the first SYN of each if `isBacklogFull`. */
 const polling =
-  (texts: readonly string[], waitMs: number) =>
+  (request: string, answer: Answer, isBacklogFull = false) =>
   (scene: Scene): void => {
     for (let k = 0; k < 3_500; k += 1) {
       const ends = { client: STRANGER, clientPort: 20_000 + k, server: scene.inside(2), port: 443 };
-      const line = talk(scene, { ...ends, tripUs: 500, atUs: scene.beganUs + k * 2_000 });
+      const atUs = scene.beganUs + k * 2_000;
+      const line = talk(scene, { ...ends, tripUs: 500, atUs });
+      const synAt = scene.packets.length;
       line.open();
-      line.say('client', 120, texts[0]);
-      line.wait(1_000 * waitMs);
-      line.say('server', 700, texts[1]);
+      if (isBacklogFull) scene.packets.push({ ...scene.packets[synAt]!, timeUs: atUs - 1e6 });
+      line.say('client', 120, request);
+      answer(line, k);
       line.close('client');
     }
   };
 
+const after =
+  (waitMs: number, text: string): Answer =>
+  (line) => {
+    line.wait(1_000 * waitMs);
+    line.say('server', 700, text);
+  };
+
+const lateBody: Answer = (line, k) => {
+  line.say('server', 200, OK);
+  after(300, '<html>')(line, k);
+};
+
+const failsOneIn =
+  (count: number): Answer =>
+  (line, k) =>
+    after(5, k % count === 0 ? 'HTTP/1.1 503 Service Unavailable\r\n' : OK)(line, k);
+
 test.each<[string, string, (scene: Scene) => void]>([
-  ['one request that is answered promptly', 'rate_limit', polling(PLAIN, 20)],
-  ['a TLS handshake that is answered promptly', 'rate_limit', polling(TLS, 20)],
-  ['a TLS handshake that has to queue', 'drop', polling(TLS, 300)],
+  ['one request that is answered promptly', 'rate_limit', polling(GET, after(20, OK))],
+  ['one request that rarely fails', 'rate_limit', polling(GET, failsOneIn(50))],
+  ['one request that often fails', 'drop', polling(GET, failsOneIn(4))],
+  ['one request whose response has prompt headers and a late body', 'drop', polling(GET, lateBody)],
+  ['one request that has to wait for its connection', 'drop', polling(GET, after(5, OK), true)],
+  ['a TLS handshake that is answered promptly', 'rate_limit', polling(TLS, after(20, TLS))],
+  ['a TLS handshake that has to queue', 'drop', polling(TLS, after(300, TLS))],
 ])('a client that keeps repeating %s: %s', async (_, action, make) => {
   expect(await actionsOf(make)).toEqual([action]);
 });
