@@ -58,6 +58,7 @@ export const N = {
   backTotalBytes: 37,
   backTotalPackets: 38,
   durationUs: 39,
+  backIcmp: 40,
 } as const;
 const NUMBERS = Object.keys(N).length;
 
@@ -265,8 +266,10 @@ const REVERSED: ReadonlyMap<number, Element> = new Map([
   [1, number(N.backBytes)],
   [2, number(N.backPackets)],
   [6, number(N.backFlags)],
+  [32, alternative(N.backIcmp)],
   [85, number(N.backTotalBytes)],
   [86, number(N.backTotalPackets)],
+  [139, alternative(N.backIcmp)],
 ]);
 
 /** Returns how to read a field, or undefined if the field is not needed. `enterprise` 0 is IANA. */

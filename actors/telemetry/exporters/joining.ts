@@ -21,7 +21,7 @@ const isPing = ({ protocol, icmpType }: FlowRecord): boolean => isEchoRequest(pr
  * Whether `one` opened the conversation. Times often cannot decide this: many responses arrive within the same millisecond, and later
  * records of a long connection lack its start. The initiator is then the side that sends to the lower port.
  */
-const isInitiator = (one: FlowRecord, other: FlowRecord, skewUs: number): boolean => {
+export const isInitiator = (one: FlowRecord, other: FlowRecord, skewUs: number): boolean => {
   if (hasNoFlags(one) && isRefusal(one, other) !== isRefusal(other, one))
     return isRefusal(one, other);
   if (one.protocol === TCP) {

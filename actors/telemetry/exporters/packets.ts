@@ -3,6 +3,7 @@
  * are arguments. No packet makes it throw, and unreadable ones are counted.
  */
 import { type Agent, type Agents, agents } from './agents.ts';
+import { fromInitiator, noteOrder, turned } from './biflows.ts';
 import { type Copies, copies } from './copies.ts';
 import {
   type Clock,
@@ -96,9 +97,6 @@ const checked = (flow: Said, clock: Clock, domain: Domain, told: Told): FlowReco
 /** Returns the first number, or the second if the first is missing. */
 const either = (one: number, other: number): number => (Number.isNaN(one) ? other : one);
 
-const turned = (addresses: Uint8Array): Uint8Array =>
-  Uint8Array.from([...addresses.subarray(16), ...addresses.subarray(0, 16)]);
-
 const EMPTY_RUN = 100;
 
 /** Occasional records with zero packets are normal. An exporter that sends nothing else has accounting turned off. */
@@ -134,6 +132,7 @@ const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
   if (forward !== undefined) noteCount(forward.packets, message);
   if (forward === undefined || forward.packets === 0) return;
   if (!hasBothEnds(cells)) return leaveOut(leftOut.NO_ADDRESS, domain, told);
+  if (back !== undefined) noteOrder(domain, cells);
   translate(cells);
   const times = timesOf(numbers, clock, domain.bootUs);
   const whole = checked(
@@ -142,7 +141,7 @@ const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
       sourcePort: numbers[isTurned ? N.destinationPort : N.sourcePort]!,
       destinationPort: numbers[isTurned ? N.sourcePort : N.destinationPort]!,
       protocol: numbers[N.protocol]!,
-      icmp: numbers[N.icmp]!,
+      icmp: isTurned ? either(numbers[N.backIcmp]!, numbers[N.icmp]!) : numbers[N.icmp]!,
       firstUs: times.firstUs,
       lastUs: times.lastUs,
       isTimeUnknown: times.isTimeUnknown,
@@ -155,13 +154,14 @@ const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
     told,
   );
   const began = either(numbers[N.firstUs]!, numbers[N.firstUptime]!);
-  const record =
+  const added =
     isTotal && whole !== undefined && !Number.isNaN(began)
       ? sinceLast(domains.totals, `${domain.name} ${began}`, whole)
       : whole;
   // Open vSwitch is recognised by its relative times. From other exporters, equal counts mean a flood of identical flows.
   const mayBeScaled = !Number.isNaN(numbers[N.firstAgoUs]);
-  if (record === undefined) return;
+  if (added === undefined) return;
+  const record = domain.maySort ? fromInitiator(added, numbers[N.backIcmp]!) : added;
   if (isOfUlogd && !domain.isOfUlogd) told.say(ULOGD, domain.name);
   domain.isOfUlogd ||= isOfUlogd;
   if (isOfUlogd) told.flow(withoutAnswer(record), domain);

@@ -87,7 +87,8 @@ export const asks = (record: FlowRecord): boolean =>
 
 export const ADDRESSES_BYTES = 32;
 
-const ICMP: ReadonlySet<number> = new Set([1, 58]);
+export const isIcmp = (protocol: number): boolean => protocol === 1 || protocol === 58;
+
 const PACKETS_MAX = 0xffff_ffff;
 
 /** Whether the flow is an ICMP error about an undeliverable packet (RFC 792, RFC 4443). */
@@ -136,15 +137,15 @@ export const recordOf = (said: Said, untilUs: number): FlowRecord | undefined =>
   if (!isWithin(sourcePort, 0xffff) || !isWithin(destinationPort, 0xffff)) return undefined;
   if (!isPossible(forward) || forward.packets === 0) return undefined;
   if (backward !== undefined && !isPossible(backward)) return undefined;
-  const isIcmp = ICMP.has(protocol);
+  const hasTypes = isIcmp(protocol);
   const icmp = Number.isNaN(said.icmp) ? destinationPort || 0 : said.icmp;
   return {
     addresses: said.addresses,
-    sourcePort: isIcmp ? 0 : sourcePort || 0,
-    destinationPort: isIcmp ? 0 : destinationPort || 0,
+    sourcePort: hasTypes ? 0 : sourcePort || 0,
+    destinationPort: hasTypes ? 0 : destinationPort || 0,
     protocol,
-    icmpType: isIcmp ? (icmp >> 8) & 0xff : 0,
-    icmpCode: isIcmp ? icmp & 0xff : 0,
+    icmpType: hasTypes ? (icmp >> 8) & 0xff : 0,
+    icmpCode: hasTypes ? icmp & 0xff : 0,
     firstUs: Math.round(firstUs),
     lastUs: Math.round(lastUs),
     isTimeUnknown: said.isTimeUnknown,

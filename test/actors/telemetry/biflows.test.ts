@@ -1,0 +1,65 @@
+/** Records with both directions (RFC 5103) need not name the initiator first: softflowd names the lower address first. */
+import { expect, test } from 'vitest';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import {
+  data,
+  type Field,
+  packetIpfix,
+  set,
+  template,
+  type Value,
+} from '#test/kit/traffic/exporter-packets.ts';
+import { ends, reader, SECONDS } from '#test/kit/traffic/exporter-reader.ts';
+
+const REVERSE = 29_305;
+const [LOW, HIGH] = ['10.0.0.2', '203.0.113.9'];
+const [ICMP, TCP, UDP] = [1, 6, 17];
+const { syn, ack, psh, rst } = TCP_FLAG;
+const TALK = syn | ack | psh;
+
+const ENDS: readonly Field[] = [
+  [8, 4],
+  [12, 4],
+  [7, 2],
+  [11, 2],
+  [4, 1],
+];
+
+/** Each direction has its packets, its bytes, and the element `third`. */
+const flowsOf = (third: number, ...rows: readonly (readonly Value[])[]) => {
+  const way = [2, 1, third];
+  const fields = [
+    ...ENDS,
+    ...way.map((id): Field => [id, 2]),
+    ...way.map((id): Field => [id, 2, REVERSE]),
+  ];
+  const { read, flows } = reader();
+  const sets = [set(2, template(256, fields)), data(256, fields, ...rows)];
+  read(packetIpfix({ seconds: SECONDS }, ...sets));
+  return flows;
+};
+
+test.each([
+  ['a refused probe', [LOW, HIGH, 50_000, 53, TCP, 1, 40, rst | ack, 2, 120, syn]],
+  ['a connection', [LOW, HIGH, 22, 40_000, TCP, 9, 900, TALK, 2, 120, TALK]],
+  ['a question', [LOW, HIGH, 53, 40_000, UDP, 1, 900, 0, 2, 120, 0]],
+])('%s from the higher address is not blamed on the lower one', (_, row) => {
+  const flows = flowsOf(6, row);
+  expect(flows.map(ends)).toEqual([`${HIGH}:${row[3]} > ${LOW}:${row[2]}`]);
+  expect(flows).toMatchObject([{ forward: { bytes: 120 }, backward: { bytes: row[6] } }]);
+});
+
+test('an exporter that has once named the higher address first is believed, whatever the ports', () => {
+  const talk = [TCP, 9, 900, TALK, 9, 900, TALK];
+  const flows = flowsOf(6, [HIGH, LOW, 80, 3_389, ...talk], [LOW, HIGH, 20, 40_000, ...talk]);
+  expect(flows.map(ends)).toEqual([`${HIGH}:80 > ${LOW}:3389`, `${LOW}:20 > ${HIGH}:40000`]);
+});
+
+test.each([
+  ['an error', [0, 0, 0, 5, 280, 0x0303], 3, 3],
+  ['an answered ping', [1, 84, 0, 1, 84, 0x0800], 8, 0],
+])('%s in the reverse direction keeps its ICMP type', (_, ways, icmpType, icmpCode) => {
+  const flows = flowsOf(32, [LOW, HIGH, 0, 0, ICMP, ...ways]);
+  expect(flows.map(ends)).toEqual([`${HIGH}:0 > ${LOW}:0`]);
+  expect(flows).toMatchObject([{ icmpType, icmpCode }]);
+});
