@@ -1,6 +1,7 @@
 /** Merges two records of one conversation: its two directions, a duplicate from one router, or the records of two routers. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, isEchoRequest } from '#proto/ip.ts';
+import { OFF_MAX_US } from './moments.ts';
 import { hasNoFlags, isRefusal } from './presumed-flags.ts';
 import { asks, type FlowRecord, has } from './record.ts';
 
@@ -85,8 +86,8 @@ export const isRepeated = (known: FlowRecord, told: FlowRecord): boolean => {
   return told.firstUs >= known.firstUs - PASSING_US && told.lastUs <= known.lastUs + PASSING_US;
 };
 
-/** Synchronised router clocks differ by less than this, even though NetFlow v9 gives only whole seconds. */
-const SKEW_US = 2e6;
+/** Only large errors of a clock are corrected, so one router may be ahead by the rest while another is behind. */
+const SKEW_US = 2 * OFF_MAX_US;
 
 const packetsOf = ({ forward, backward }: FlowRecord): number =>
   forward.packets + (backward?.packets ?? 0);

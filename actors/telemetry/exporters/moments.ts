@@ -3,7 +3,7 @@ import type { Clock } from './domain.ts';
 import { N } from './elements.ts';
 
 /** NetFlow v9 and IPFIX give whole seconds. Beyond this offset the exporter's clock is wrong, and ours is used. */
-const OFF_MAX_US = 5e6;
+export const OFF_MAX_US = 5e6;
 
 /** The measured clock offset varies by the truncated fraction of a second, and by the packet's transit time. */
 const OFF_JITTER_US = 2e6;

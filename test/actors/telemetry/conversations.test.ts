@@ -245,8 +245,18 @@ describe('several routers', () => {
     expect([waiting.merges(), waiting.merges()]).toEqual([1, 0]);
   });
 
+  test('tell one flow although their clocks differ by as much as is left uncorrected', () => {
+    const answered = answer(4_000, { ago: 9 });
+    expect(
+      packetsOf([
+        ['in', answered],
+        ['out', request(4_000)],
+      ]),
+    ).toEqual([[6, 6]]);
+  });
+
   test('tell two flows where those were at different times, or are samples', () => {
-    expect(packetsOf([...both('a'), ...both('b', { ago: 9 })])).toHaveLength(2);
+    expect(packetsOf([...both('a'), ...both('b', { ago: 19 })])).toHaveLength(2);
     const sample = { sampling: 100 };
     expect(packetsOf([...both('a', sample), ...both('b', sample)])).toHaveLength(2);
   });
