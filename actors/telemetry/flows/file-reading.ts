@@ -9,6 +9,7 @@ import { DUE } from '../pipe-delay.ts';
 import { isSampled, type Reporter, type Step } from '../step.ts';
 import { straysIn } from '../stray-times.ts';
 import { lackOf } from './columns.ts';
+import { disorderIn, newDisorder, seeOrder } from './disorder.ts';
 import { type FlowReader, flowReader } from './reader.ts';
 import type { LabelTable, RowBatch } from './rows.ts';
 import type { DateOrder } from './times.ts';
@@ -75,14 +76,17 @@ export async function* tableSteps(
     report.log('warn', 'malformed row skipped', { file: file.name, row, why, malformed: count });
   };
   const reader = flowReader(fileIndex, batchMax, labels, malformed, dates);
+  const disorder = newDisorder();
   let head: Uint8Array | undefined;
   for await (const chunk of opened.chunks()) {
     head ??= chunk.slice(0, FOREIGN_BYTES);
     const batches = chunk === DUE ? reader.begun() : reader.push(chunk);
+    for (const rows of batches) seeOrder(disorder, rows);
     for (const rows of batches) yield { batch: batchOf(rows), fileEnd: false };
     if (reader.fault() !== undefined) break;
   }
   const rest = reader.end();
+  for (const rows of rest) seeOrder(disorder, rows);
   const last = rest.pop();
   for (const rows of rest) yield { batch: batchOf(rows), fileEnd: false };
   const { rows } = reader.counts;
@@ -90,6 +94,8 @@ export async function* tableSteps(
   const mistaken = reader.layout() === undefined && head && mistakenFor('flows', head);
   const fault = mistaken ? `it ${mistaken}` : (reader.fault() ?? opened.fault());
   const account = accountOf(reader, reasons, fault && `${file.path}: ${fault}`);
+  const unsorted = disorderIn(disorder);
+  if (unsorted !== undefined) report.log('warn', `${file.path}: ${unsorted}`);
   sayEnd(file, reader, account, fault, report);
   yield { batch: last === undefined ? EMPTY : batchOf(last), fileEnd: true, account };
 }

@@ -281,6 +281,18 @@ test('a table with wrong columns is refused by the names of those that are missi
   );
 });
 
+test.each([
+  ['newest first', (k: number) => -10 * k, 1],
+  ['by their ends, with some long flows', (k: number) => 10 * k - (k % 4 === 0 ? 120 : 0), 0],
+])('the log asks to sort a table only if most rows are out of order: %s', async (_, at, times) => {
+  const zeros = FEATURE_NAMES.map(() => 0).join(',');
+  const rows = Array.from({ length: 40 }, (_, k) => `${1_700_000_000 + at(k)},${zeros}\n`);
+  const file = put('flows.csv', `timestamp,${TABLE}${rows.join('')}`);
+  const opened = await open({ kind: 'flows', path: file }, { batchMax: 16 });
+  await readAll(opened);
+  expect(opened.log.filter((line) => /^warn .* sort the table/.test(line))).toHaveLength(times);
+});
+
 test('made-up traffic has been under way before the first batch: flows have ended in it already', async () => {
   const opened = await open({ kind: 'synthetic' });
   const meter = createMeter(featuresConfig.parse({}));

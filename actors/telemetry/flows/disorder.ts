@@ -1,0 +1,26 @@
+/** Rows are analysed in the order of their table, so the windows of one that is not sorted by time show traffic that never happened. */
+import { FLOW, recordsOf } from '#proto/flow-batch.ts';
+import type { RowBatch } from './rows.ts';
+
+/** The span of the longest window. */
+const BEHIND_US = 60e6;
+
+export type Disorder = { newestUs: number; rows: number; behind: number };
+
+export const newDisorder = (): Disorder => ({ newestUs: 0, rows: 0, behind: 0 });
+
+export const seeOrder = (disorder: Disorder, { count, columns }: RowBatch): void => {
+  const view = recordsOf(columns);
+  for (let row = 0; row < count; row += 1) {
+    const us = FLOW.get.firstUs(view, row);
+    if (us < disorder.newestUs - BEHIND_US) disorder.behind += 1;
+    disorder.newestUs = Math.max(disorder.newestUs, us);
+  }
+  disorder.rows += count;
+};
+
+/** A warning if most rows are out of order. Some always are in a table that is written as its flows end. */
+export const disorderIn = ({ rows, behind }: Disorder): string | undefined =>
+  2 * behind > rows
+    ? `${behind} of ${rows} rows begin more than a minute before a row above them, so attacks may be missed or reported falsely: sort the table by time, oldest first`
+    : undefined;
