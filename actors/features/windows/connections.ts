@@ -8,7 +8,7 @@ import { OVERTAKEN_S_MAX } from './overtaken.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
 import { isBeforeLogin, LOGIN, SMALL_BYTES } from './ssh-logins.ts';
-import { expectPayload, isEarlyAck } from './stalls.ts';
+import { expectPayload, isEarlyAck, isNextPayload } from './stalls.ts';
 import { followTcp } from './tcp.ts';
 import { clearTurn, newTurn, type Turn } from './turn.ts';
 
@@ -54,6 +54,12 @@ const find = ({ prints, words }: Connections, set: number, print: number): numbe
   return -1;
 };
 
+/** The second of a conversation's newest packet. An early acknowledgement leaves its time only in `E.expected`. */
+const newestSecondOf = (words: Uint32Array, at: number): number =>
+  words[at + E.state] === STATE.complete
+    ? Math.max(words[at + E.lastSecond]!, words[at + E.expected]!)
+    : words[at + E.lastSecond]!;
+
 /** A conversation that ended this long ago gets no more packets. */
 const SETTLED_S = 3;
 const RANK = { over: 2_000, unfinished: 1_000 } as const;
@@ -66,7 +72,7 @@ const RANK = { over: 2_000, unfinished: 1_000 } as const;
 const dispensabilityOf = ({ words }: Connections, at: number, second: number): number => {
   const state = words[at + E.state];
   if (state === STATE.empty) return Number.MAX_SAFE_INTEGER;
-  const idle = second - words[at + E.lastSecond]!;
+  const idle = second - newestSecondOf(words, at);
   // Datagrams have no teardown. A query and its response are over within seconds, unlike a stream.
   const isBrief = words[at + E.lastSecond]! - words[at + E.firstSecond]! < SETTLED_S;
   const hasEnded = isOver(state) || (state === STATE.answered && isBrief);
@@ -147,12 +153,20 @@ const begin = (
   if (p.echoAnswer) table.words[at + E.beganWithReply] = 1;
 };
 
-/** Stores the size of the newest echo request in `E.bytes`, and compares replies with it. */
-const echo = (table: Connections, at: number, p: Segment): void => {
-  const { turn } = table;
+/**
+ * Stores the size of the newest echo request in `E.bytes`, and compares replies with it. If the first reply was seen before its request,
+ * a larger one may belong to the next request, so its size waits in `E.answerBytes`.
+ */
+const echo = ({ turn, words }: Connections, at: number, p: Segment): void => {
   if (turn.fromInitiator) {
-    if (p.echoRequest) table.words[at + E.bytes] = p.payloadBytes;
-  } else turn.isSwollen = p.echoAnswer && p.payloadBytes > table.words[at + E.bytes]!;
+    if (!p.echoRequest) return;
+    turn.isSwollen = words[at + E.answerBytes]! > p.payloadBytes;
+    words[at + E.answerBytes] = 0;
+    words[at + E.bytes] = p.payloadBytes;
+  } else if (p.echoAnswer && p.payloadBytes > words[at + E.bytes]!) {
+    if (words[at + E.beganWithReply] === 1) words[at + E.answerBytes] = p.payloadBytes;
+    else turn.isSwollen = true;
+  }
 };
 
 /** Follows logins over UDP. Each request replaces the stored login, so a rejection refers to the newest request. */
@@ -192,7 +206,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
   const at = known ? found : victimIn(table, set, p.second);
   turn.at = at;
   const state = table.words[at + E.state];
-  const idle = p.second - table.words[at + E.lastSecond]!;
+  const idle = p.second - newestSecondOf(table.words, at);
   const opens = p.protocol === TCP && firstState(p.tcpFlags) === STATE.begun;
   if (!known || idle > IDLE_MAX_S || (opens && isOver(state))) {
     const lightest = known ? keptWeightOf(table, at, p) : 0;
@@ -209,6 +223,8 @@ export const follow = (table: Connections, p: Segment): Turn => {
     turn.isLateSyn = true;
     return turn;
   }
+  const pause = p.second - table.words[at + E.lastSecond]!;
+  if (pause > idle && turn.fromInitiator && isNextPayload(table, at, p)) turn.idleSeconds = pause;
   if (turn.fromInitiator || !isEarlyAck(table, at, p)) table.words[at + E.lastSecond] = p.second;
   if (p.protocol === TCP) {
     followTcp(table, at, p, source, destination);

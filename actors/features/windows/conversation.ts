@@ -48,6 +48,7 @@ export const WAIT = {
 /** The 32-bit words of an entry. They fill one cache line, so that a packet waits for memory only once. */
 export const E = {
   state: 0,
+  /** The second of the newest packet, apart from early acknowledgements (stalls.ts). */
   lastSecond: 1,
   initiator: 2,
   /**

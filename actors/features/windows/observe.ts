@@ -353,8 +353,7 @@ const converse = (
   if (turn.stray && !turn.fromInitiator && receiver !== undefined) {
     countUnaskedAnswer(windows, receiver, view);
   }
-  const intrusion = PACKET.get.intrusion(view, row);
-  if (intrusion > 0) heedIntrusion(windows, view, intrusion, turn, sender, receiver);
+  if (p.intrusion > 0) heedIntrusion(windows, view, p.intrusion, turn, sender, receiver);
   else if (windows.exposed.size > 0) heedCallout(windows, turn);
   if (turn.settled || turn.isLateSyn) takeBack(windows, view, receiver, turn);
   if (p.protocol === UDP && p.destinationPort === DHCP_SERVER) onDhcp(windows, view, row, turn);

@@ -8,7 +8,7 @@ import type { Segment } from './segment.ts';
 import { pair } from './sketch.ts';
 import { clearTurn, type Turn } from './turn.ts';
 
-/** Times are whole seconds. */
+/** A request is seen at most this long after its answer. Times are whole seconds, so a moment may count as one. */
 export const OVERTAKEN_S_MAX = 1;
 
 const DNS = 53;
@@ -20,10 +20,11 @@ export const recallSynAck = ({ words }: Connections, p: Segment, turn: Turn): vo
   [p.sourcePort, p.destinationPort] = [p.destinationPort, p.sourcePort];
   p.tcpFlags = TCP_FLAG.syn | TCP_FLAG.ack;
   p.sequence = (words[turn.at + E.expected]! - 1) >>> 0;
-  p.payloadBytes = 0;
+  p.payloadBytes = p.intrusion = 0;
+  p.isFragment = p.isShared = false;
 };
 
-/** Whether `p` seems to answer a new conversation, but is the ping or the DNS query that has caused it. */
+/** Whether `p` seems to answer a new conversation, but is the ping or the DNS query whose answer began it. */
 export const isLateRequest = (
   { words }: Connections,
   p: Segment,

@@ -28,6 +28,8 @@ export type Segment = {
   /** Hash of the URL and range of a plain GET or HEAD request; 0 = none. */
   fetchHash: number;
   clientHash: number;
+  /** The code of the intrusion that the payload shows; 0 = none. */
+  intrusion: number;
   windowBytes: number;
   ttl: number;
   echoRequest: boolean;
@@ -65,6 +67,7 @@ export const newSegment = (home = NO_NETWORKS): Segment => ({
   nameHash: 0,
   fetchHash: 0,
   clientHash: 0,
+  intrusion: 0,
   windowBytes: 0,
   ttl: 0,
   echoRequest: false,
@@ -126,6 +129,7 @@ export const readSegment = (p: Segment, view: DataView, row: number, second: num
   p.nameHash = view.getUint32(at + P.nameHash, true);
   p.fetchHash = p.speech === SPEECH.webRequest ? view.getUint32(at + P.domainTail, true) : 0;
   p.clientHash = view.getUint32(at + P.clientHash, true);
+  p.intrusion = view.getUint8(at + P.intrusion);
   p.ttl = view.getUint8(at + P.ttl);
   const marks = view.getUint8(at + P.marks);
   p.isFragment = (marks & PACKET_MARK.fragment) !== 0;

@@ -45,6 +45,10 @@ export const isEarlyAck = ({ words }: Connections, at: number, p: Segment): bool
   words[at + E.state] === STATE.complete &&
   ((p.acknowledgement << WAIT_BITS) - (words[at + E.wait]! & ~WAIT_MASK)) >> WAIT_BITS > 0;
 
+/** Whether the initiator's segment `p` continues its payload without a gap. After a gap, an acknowledgement was not early. */
+export const isNextPayload = ({ words }: Connections, at: number, p: Segment): boolean =>
+  p.payloadBytes > 0 && p.sequence << WAIT_BITS === (words[at + E.wait]! & ~WAIT_MASK);
+
 const isWordAfterPause = ({ turn }: Connections, p: Segment): boolean =>
   turn.idleSeconds >= SILENCE_MIN_S && p.payloadBytes > 0 && p.payloadBytes <= WORD_BYTES_MAX;
 

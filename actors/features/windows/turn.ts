@@ -52,7 +52,7 @@ export type Turn = {
   abandoned: number;
   /** 1 for a response with a web page; -1 for a proxied request, whose page is for another client. */
   pages: number;
-  /** The time since the conversation's previous packet. */
+  /** The time since the conversation's previous packet, unless that was an early acknowledgement of this one. */
   idleSeconds: number;
   /** The same if the packet begins a response or its content, and otherwise 0. A failure of the server adds to it. */
   waitedSeconds: number;
@@ -68,7 +68,7 @@ export type Turn = {
   at: number;
   /** The amount to add to the unanswered datagrams. It is negative when they are answered after all. */
   unheard: number;
-  /** The echo reply is larger than its request, although RFC 792 requires the same data. */
+  /** An echo reply is larger than its request, although RFC 792 requires the same data. */
   isSwollen: boolean;
   /** Hash of a web request that the server could not serve; 0 = none. */
   refusedRequest: number;

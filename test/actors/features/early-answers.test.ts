@@ -5,6 +5,7 @@ import { halfOpen } from '#proto/unsolicited.ts';
 import {
   ACK,
   lastWindow,
+  newWindows,
   type Packet,
   rowsOf,
   SYN,
@@ -87,4 +88,58 @@ test('a request stalls although the acknowledgement of each of its parts is seen
     return [...opened, ack, { ...opened[3]!, sequence: 241, payload: 10, atMs: 5_001 }];
   }).toSorted((a, b) => a.atMs - b.atMs);
   expect(lastWindow(windowsOf(slow), 'source', CLIENT, 10_000).of('stalls')).toBe(20);
+});
+
+const sweep = (replyBytes: (k: number) => number): number => {
+  const pings = times(20, (k) => [
+    { ...reply(100 * k), payload: replyBytes(k) },
+    { ...ping(100 * k + 1), payload: 1_400 + k },
+  ]);
+  return lastWindow(windowsOf(pings), 'source', CLIENT, 10_000).of('swollenEchoes');
+};
+
+test('growing pings are no tunnel if each reply is seen first, but larger replies are', () => {
+  expect(sweep((k) => 1_400 + k)).toBe(0);
+  expect(sweep(() => 1_450)).toBeGreaterThan(17);
+});
+
+test('the payload of a late SYN is not taken for that of its SYN-ACK', () => {
+  const [synAck, syn, ...rest] = earlySession(20, CLIENT).slice(0, 3);
+  const carrying: Packet = { ...syn!, payload: 200, intrusion: 'loads' };
+  const before = times(20, (k) => earlySession(k, CLIENT));
+  const windows = windowsOf([...before, synAck!, carrying, ...rest]);
+  expect(lastWindow(windows, 'source', CLIENT, 10_000).of('intrusions')).toBe(0);
+});
+
+test('a client that pauses before its request has not waited for the response that is seen first', () => {
+  const windows = newWindows();
+  const opened = session(0, CLIENT, 50_000, SERVER, 80, 140).slice(0, 3);
+  const ack = { ...opened[1]!, flags: ACK, sequence: 901, acknowledgement: 241, atMs: 5_000 };
+  windowsOf([...opened, ack, { ...ack, payload: 500 }], windows);
+  expect(windows.connections.turn.waitedSeconds).toBe(0);
+});
+
+test('an upload stays one connection while only its acknowledgements are seen', () => {
+  const opened = session(0, CLIENT, 50_000, SERVER, 80, 140).slice(0, 4);
+  const acks = times(15, (k) => [
+    {
+      ...opened[1]!,
+      flags: ACK,
+      sequence: 901,
+      acknowledgement: 300 + 100 * k,
+      atMs: 10_000 * k + 50,
+    },
+  ]);
+  const windows = newWindows();
+  windowsOf([...opened, ...acks], windows);
+  expect(windows.connections.turn.isProven).toBe(true);
+});
+
+test('segments that the sensor has missed do not make a pause in a request', () => {
+  const steady = times(20, (k) => {
+    const opened = session(k, CLIENT, 50_000 + k, SERVER, 80, 140).slice(0, 4);
+    const ack = { ...opened[1]!, flags: ACK, sequence: 901, acknowledgement: 251, atMs: 2_000 };
+    return [...opened, ack, { ...opened[3]!, sequence: 251, payload: 10, atMs: 4_000 }];
+  }).toSorted((a, b) => a.atMs - b.atMs);
+  expect(lastWindow(windowsOf(steady), 'source', CLIENT, 10_000).of('stalls')).toBe(0);
 });
