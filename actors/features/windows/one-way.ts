@@ -9,7 +9,7 @@ import { pairOfEquals } from './sketch.ts';
 import type { Turn } from './turn.ts';
 
 export type Border = {
-  /** The last second in which a complete handshake with another network was seen. */
+  /** The last second in which a complete handshake with another network was seen; 0 = never. */
   bothS: number;
   /** Hashes of the host pairs that were seen in only one direction since then, up to PAIRS_MIN. */
   readonly halves: Set<number>;
@@ -42,7 +42,8 @@ export const watchBorder = (border: Border, p: Segment, turn: Turn, view: DataVi
     // Clearing allocates, and nearly always there is nothing to clear.
     if (halves.size > 0) halves.clear();
   } else if (halves.size < PAIRS_MIN) halves.add(pairOfEquals(p.sourceHash, p.destinationHash));
-  border.isOneWay = halves.size >= PAIRS_MIN && p.second - border.bothS >= SILENT_MIN_S;
+  const isSilent = border.bothS === 0 || p.second - border.bothS >= SILENT_MIN_S;
+  border.isOneWay = halves.size >= PAIRS_MIN && isSilent;
 };
 
 /** Suricata's timeout, which is longer than Zeek's, plus the minute by which late flows are shifted. */

@@ -80,6 +80,15 @@ test('the first minute of 1970 has the same windows as any other, also after ano
   expect(recordsFrom(2_000 - START_MS)).toEqual(recordsFrom(2_000));
 });
 
+test('a sensor that sees only one direction knows it in the first minute of 1970 too', () => {
+  const halves = Array.from({ length: 40 }, (_, k) =>
+    session(2_000 - START_MS + k, `198.51.100.${k}`, 50_000, '10.3.0.7', 443, 100),
+  ).flatMap((packets) => packets.filter(({ toPort }) => toPort === 443));
+  const windows = newWindows();
+  windowsOf(halves, windows);
+  expect(windows.border.isOneWay).toBe(true);
+});
+
 test('what a sketch says of any span is what its slots say, late and unmarked items included', () => {
   // Times that are near each other, and some that are further apart than the sketch counts by seconds.
   const time = fc.oneof(fc.integer({ min: 1, max: 4 }), fc.integer({ min: 1, max: 200 }));
