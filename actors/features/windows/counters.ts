@@ -44,6 +44,7 @@ export const COUNTERS = [
   'botPages',
   'botConnections',
   'botRepeats',
+  'seenRefusals',
 ] as const;
 export type Counter = (typeof COUNTERS)[number];
 

@@ -140,8 +140,6 @@ export type Host = Counted &
     authPort: number;
     /** When a login was last refused over UDP, where the source can be spoofed. */
     datagramLoginSecond: number;
-    /** When a login last failed in packets that the capture had not cut off too early to tell. */
-    refusalSecond: number;
     /** When a login was last refused by a service that has not let its client in before. */
     strangerSecond: number;
     /** Hash of the ends and the port of such a refusal by SSH, until a login there follows it; 0 = none. */
@@ -204,7 +202,6 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     hash: 0,
     authPort: 0,
     datagramLoginSecond: 0,
-    refusalSecond: 0,
     strangerSecond: 0,
     firstRefusal: 0,
     typosDue: 0,
@@ -268,7 +265,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetAnswerSizes(host);
   forgetVisits(host);
   host.datagramLoginSecond = host.strangerSecond = host.firstRefusal = host.typosDue = 0;
-  host.refusalSecond = host.botSecond = host.fresh = host.freshUs = 0;
+  host.botSecond = host.fresh = host.freshUs = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
   host.refused.fill(0);
   host.refusedNext = host.usualRepeats = host.usualSecond = 0;

@@ -189,7 +189,7 @@ export const countLogins = (
   plus(host, C.authSessions, weight * logins);
   host.authPort = servicePort;
   if (logins > 0 && !turn.isLoginUnseen && turn.speech !== SPEECH.cut)
-    host.refusalSecond = Math.max(host.refusalSecond, windows.segment.second);
+    plus(host, C.seenRefusals, weight * logins);
   if (logins > 0 && !isKnown) noteStranger(windows, host, turn, servicePort);
   if (windows.segment.protocol === UDP) host.datagramLoginSecond = windows.segment.second;
 };

@@ -3,7 +3,7 @@
  * batches or the wall clock. A host's records are written at the end of each second in which it was active, and within a second
  * after 32, 64, 128 ... packets, so that a flood is seen while it grows.
  */
-import { LOGIN_DOUBT, WINDOW, WINDOWS_MAX, type WindowSide } from '#proto/flow-batch.ts';
+import { WINDOW, WINDOWS_MAX, type WindowSide } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
 import { type Acquaintances, newAcquaintances } from './acquaintances.ts';
 import { clearConnections, newConnections } from './connections.ts';
@@ -32,6 +32,7 @@ import { type History, remember } from './history.ts';
 import { fade, gainWeight, type Host } from './host.ts';
 import { clearHostTable, find, forget, type HostTable, newHostTable, touch } from './host-table.ts';
 import { describeWindow } from './initiators.ts';
+import { loginDoubtOf } from './login-doubt.ts';
 import { floodedNetworks, writeNetwork } from './networks.ts';
 import { type Border, newBorder } from './one-way.ts';
 import {
@@ -180,11 +181,6 @@ export const resetWindows = (windows: Windows): void => {
   windows.isOfFlows = false;
   windows.pending.fill(0, 0, windows.pendingCount * WINDOW.size);
   windows.pendingCount = 0;
-};
-
-const loginDoubtOf = ({ isOfFlows }: Windows, host: Host, fromSecond: number): number => {
-  if (isOfFlows || host.refusalSecond < fromSecond) return LOGIN_DOUBT.inferred;
-  return host.strangerSecond < fromSecond ? LOGIN_DOUBT.outdated : LOGIN_DOUBT.none;
 };
 
 const emitSpan = (

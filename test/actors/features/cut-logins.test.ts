@@ -27,9 +27,11 @@ const framesOf = (ports: readonly [number, number], said: readonly string[]): nu
   ];
 };
 
-/** The failed logins of ten such sessions, and the doubt about them. */
-const loginsOf = (port: number, said: readonly string[], snap: number): number[] => {
-  const frames = Array.from({ length: 10 }, (_, k) => framesOf([50_000 + k, port], said)).flat();
+const tries = (count: number, port: number, said: readonly string[]): number[][] =>
+  Array.from({ length: count }, (_, k) => framesOf([50_000 + k, port], said)).flat();
+
+/** The client's failed logins, and the doubt about them. */
+const loginsIn = (frames: readonly number[][], snap: number): number[] => {
   const reader = captureReader(0, BATCH_MAX);
   reader.push(pcap(frames.map((frame, k) => ({ frame, snap, timeUs: (START_MS + k) * 1e3 }))));
   const { count, bytes } = reader.end().batch!;
@@ -40,13 +42,18 @@ const loginsOf = (port: number, said: readonly string[], snap: number): number[]
   return [of('authSessions'), of('presumedLogins')];
 };
 
+const loginsOf = (port: number, said: readonly string[], snap: number): number[] =>
+  loginsIn(tries(10, port, said), snap);
+
+const textOf = (bytes: number): string => 'x'.repeat(bytes);
+const WRONG_PASSWORD = [21, 41, 900, 1_100, 100, 44, 100, 60, 100, 60];
+
 test.each([
   ['a login that succeeds', [21, 41, 900, 1_100, 100, 44, 100, 60, 100, 28], 0],
   ['a check of the banner', [25, 41], 0],
-  ['a wrong password', [21, 41, 900, 1_100, 100, 44, 100, 60, 100, 60], 10],
+  ['a wrong password', WRONG_PASSWORD, 10],
 ])('at the port of SSH, headers are enough to judge %s', (_, sizes, failed) => {
-  const said = sizes.map((bytes) => 'x'.repeat(bytes));
-  expect(loginsOf(22, said, HEADERS_BYTES)).toEqual([failed, LOGIN_DOUBT.none]);
+  expect(loginsOf(22, sizes.map(textOf), HEADERS_BYTES)).toEqual([failed, LOGIN_DOUBT.none]);
 });
 
 test('at other ports, failed logins are only inferred without their payload', () => {
@@ -63,4 +70,11 @@ test('a 401 is only an inferred failure if the headers of its request are cut of
   expect(loginsOf(80, saying('Accept: */*'), 1_600)).toEqual([0, LOGIN_DOUBT.none]);
   expect(loginsOf(80, saying('Accept: */*'), 96)).toEqual([10, LOGIN_DOUBT.inferred]);
   expect(loginsOf(80, saying('Authorization: Digest a'), 1_600)).toEqual([10, LOGIN_DOUBT.none]);
+});
+
+test('one typo that was seen does not vouch for many logins that were cut off', () => {
+  const hidden = tries(20, 21, ['PASS secret\r\n', '230 Login successful.\r\n']);
+  const typos = (count: number): number[][] => tries(count, 22, WRONG_PASSWORD.map(textOf));
+  expect(loginsIn([...hidden, ...typos(1)], HEADERS_BYTES)).toEqual([21, LOGIN_DOUBT.inferred]);
+  expect(loginsIn([...hidden, ...typos(10)], HEADERS_BYTES)).toEqual([30, LOGIN_DOUBT.none]);
 });
