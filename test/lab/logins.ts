@@ -60,12 +60,19 @@ const lines =
     }
   };
 
+/** Without whole headers a request would look cut off. A digest hides whether the password is new. */
+const WITH_DIGEST = ' HTTP/1.1\r\nHost: a\r\nAuthorization: Digest username="admin"\r\n\r\n';
+
 const http: Guesses = (rng, line, tries) => {
   const refusal = 'HTTP/1.1 401 Unauthorized';
   const bytes = rng.between(180, 2_400);
   const asked = rng.between(150, 700);
   for (let i = 0; i < tries; i += 1) {
-    line.say('client', asked + rng.between(0, 14), rng.pick(['POST /login', 'GET /admin']));
+    line.say(
+      'client',
+      asked + rng.between(0, 14),
+      rng.pick(['POST /login', 'GET /admin']) + WITH_DIGEST,
+    );
     line.wait(spread(rng, 3_000, 300_000));
     line.say('server', bytes, refusal);
   }

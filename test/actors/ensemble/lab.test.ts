@@ -60,6 +60,13 @@ test.each(['ssh', 'smtp', 'rdp', 'vnc', 'form'])(
   },
 );
 
+test('whoever guesses passwords over HTTP is dropped', async () => {
+  const { incidents } = await judgeVariant(scenarioNamed('http'), 'development', 1, false);
+  expect(incidents.map(({ threat, action }) => [threat, action])).toEqual([
+    ['brute_force', 'drop'],
+  ]);
+});
+
 test('whoever searches a web server is found, and who misses pictures or asks for an old file is not', async () => {
   expect(await afterS(scenarioNamed('web-scan'))).toBeLessThan(60);
   expect(await afterS(scenarioNamed('protocol-scan'))).toBeLessThan(60);
