@@ -118,7 +118,7 @@ export const PACKET = layoutOf({
  */
 export const DOMAIN_LETTERS = 'abcdefghijklmnopqrstuvwxyz0123456789-.';
 
-/** Classifies the start of a TCP payload. It is `unseen` if there is no payload or the capture left it out. */
+/** Classifies the start of a TCP payload. It is `unseen` if there is no payload. */
 export const SPEECH = {
   unseen: 0,
   other: 1,

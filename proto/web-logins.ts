@@ -6,7 +6,7 @@ export const LOGIN_IN_HEADER = 0x01;
 /** The clientHash of a request whose credentials cannot be compared with earlier ones. */
 export const UNKNOWN_LOGIN = LOGIN_IN_HEADER;
 
-/** The clientHash of a request whose headers are cut off. It may have new credentials, the same as before, or none. */
+/** The clientHash of a request whose headers are not seen to end. It may have new credentials, the same as before, or none. */
 export const UNSEEN_LOGIN = 0x02 | LOGIN_IN_HEADER;
 
 /** Whether a request's clientHash stands for particular credentials. */
