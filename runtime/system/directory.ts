@@ -1,4 +1,5 @@
 /** Pure functions that assign places to actors and resolve addresses to them. */
+import { KEEPER } from '../durable/keeping.ts';
 import type { OwnPlace } from '../own-place.ts';
 import type { ActorSpec, ChildSpec, PoolRouting, SupervisorSpec } from '../spec.ts';
 
@@ -68,12 +69,14 @@ export const isAtOrBelow = (top: string, path: string): boolean =>
 export const hostOf = (path: string, thread: string): string =>
   thread.startsWith('.') ? thread.slice(1) : joinPath(parentOf(path), thread);
 
-/** Ends the error for a `thread` that names none of `places`. Often it names an actor of another group, or a group or pool. */
+/** The rest of the error text for a `thread` that names none of `places`. It often means a group, a pool or an actor of another group. */
 export const threadHint = (places: readonly ActorPlace[], path: string, thread: string): string => {
   const name = thread.slice(thread.lastIndexOf('.') + 1);
+  // A durable mailbox has the name of its actor, and comes before it.
+  const own = places.filter((p) => p.actor !== KEEPER);
   const meant =
-    places.find((p) => isAtOrBelow(hostOf(path, thread), p.path)) ??
-    places.find((p) => p.path.split('.').includes(name));
+    own.find((p) => isAtOrBelow(hostOf(path, thread), p.path)) ??
+    own.find((p) => p.path.split('.').includes(name));
   const where = thread.startsWith('.') ? '' : ' in the same group';
   return meant === undefined ? where : `${where}; did you mean .${meant.path}?`;
 };
@@ -106,7 +109,7 @@ const within = (scope: string, path: string): boolean =>
   scope === '' || path.startsWith(`${scope}.`);
 
 /** The path used to resolve addresses. For a member of a pool, this is the pool's path. */
-const standing = (place: ActorPlace): string => place.pool?.path ?? place.path;
+export const standing = (place: ActorPlace): string => place.pool?.path ?? place.path;
 
 const verdict = (candidates: readonly ActorPlace[]): Found => {
   const first = candidates[0];

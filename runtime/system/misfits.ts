@@ -3,7 +3,7 @@
  * another actor's module would read them as messages of its own. Nothing is refused, because a program may name the same messages
  * differently, or use an address only to watch and stop a child.
  */
-import { type Found, indicesOf, resolve } from './directory.ts';
+import { type Found, indicesOf, resolve, standing } from './directory.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
 import type { Wanted } from './thread.ts';
@@ -32,9 +32,10 @@ export class Misfits {
 
   checkFound(wanted: Wanted, branch: string | undefined, found: Found): void {
     const members = indicesOf(found).map((index) => this.population.census.member(index));
-    if (members.length > 0) this.check(members[0]!.place.path, wanted, members);
+    if (members.length > 0) this.check(standing(members[0]!.place), wanted, members);
     // A path that finds nobody usually belongs to a child that has ended.
-    else if (found.found === 'none' && !branch?.startsWith('.')) this.checkName(wanted.name);
+    else if (found.found === 'none' && !branch?.startsWith('.'))
+      this.checkName(wanted.name, branch);
   }
 
   /** `addressed` are the actors at or below `path` to which the address leads. */
@@ -44,19 +45,23 @@ export class Misfits {
     this.doubt(name, text);
   }
 
-  /** An actor whose module has not been loaded yet may know any message. */
-  mayKnow({ place }: Member, kinds: readonly string[]): boolean {
+  /** An actor whose module has not been loaded yet may know any message. Its place may still have the protocol of an earlier actor. */
+  mayKnow({ place, address }: Member, kinds: readonly string[]): boolean {
     const declaration = this.population.protocols.get(place.index);
-    return declaration === undefined || kinds.some((kind) => kind in declaration);
+    if (address === undefined || declaration === undefined) return true;
+    return kinds.some((kind) => kind in declaration);
   }
 
-  private checkName(name: string): void {
+  /** Looks for a child that the address would find if the child had the address's name. */
+  private checkName(name: string, branch: string | undefined): void {
     const isMeant = ({ place, address }: Member): boolean =>
-      address === name && place.actor !== name && place.origin === undefined;
+      address === name &&
+      place.actor !== name &&
+      place.origin === undefined &&
+      resolve([{ ...place, actor: name }], '', name, branch).found !== 'none';
     const place = this.population.members.find(isMeant)?.place;
     if (place === undefined) return;
-    const path = place.pool?.path ?? place.path;
-    const text = `${path} is not found by the address ${name} of its module: give it \`actor: '${name}'\``;
+    const text = `${standing(place)} is not found by the address ${name} of its module: give it \`actor: '${name}'\``;
     this.doubt(name, text);
   }
 

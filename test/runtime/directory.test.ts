@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { KEEPER } from '#runtime/durable/keeping.ts';
 import type { ActorSpec, ChildSpec } from '#runtime/spec.ts';
 import { placesOf, resolve } from '#runtime/system/directory.ts';
 import { layLanes } from '#runtime/system/laying.ts';
@@ -87,6 +88,13 @@ test('a thread that names an actor of another group, or a group, is refused with
   expect(() => placesOf(tree('.y'))).toThrow(/thread .y is not an earlier actor; .* \.g\.y\?$/);
   expect(() => placesOf(tree('.g'))).toThrow('did you mean .g.y?');
   expect(() => placesOf(tree('w'))).toThrow(/in the same group$/);
+});
+
+test('the path that is offered for a thread is that of a durable actor, not of its mailbox', () => {
+  const keeper = a('x', { actor: KEEPER });
+  const user = supervisor('g', [a('y', { thread: 'x' })]);
+  const tree = supervisor('r', [supervisor('mailboxes', [keeper]), a('x'), user]);
+  expect(() => placesOf(tree)).toThrow('did you mean .x?');
 });
 
 test('exactly the lanes of sends are laid, with ways back for answers, and mailboxes are shared out', () => {
