@@ -48,12 +48,14 @@ export const checkAddress = (to: Address): void => {
   );
 };
 
+/** Further texts are not logged. A text may contain the name of an address, which a program may build at run time. */
+const WARNINGS_MAX = 256;
 const warnedOn = oncePer((_: Host) => new Set<string>());
 
 /** A thread logs each text once, because a mistake repeats with every message, and in every actor of the same module. */
 export const warnOnce = (host: Host, actor: ActorContext, text: string): void => {
   const warned = warnedOn(host);
-  if (warned.has(text)) return;
+  if (warned.has(text) || warned.size === WARNINGS_MAX) return;
   warned.add(text);
   host.log(actor, 'warn', text);
 };
@@ -63,7 +65,7 @@ const IF_PLAIN = {
   deliver: '`delivery`, so it is never acknowledged, and later deliveries wait behind it',
 };
 
-/** The warning for a plain message that is asked or delivered. Its receiver still handles it. */
+/** The warning for a plain message that is asked or delivered. */
 export const plainText = ({ name }: Address, kind: string, used: keyof typeof IF_PLAIN): string =>
   `${kind} of ${name} is not declared with ${IF_PLAIN[used]}`;
 

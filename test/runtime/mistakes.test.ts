@@ -1,6 +1,7 @@
 /** Mistakes that only the compiler would otherwise catch are named to the sender, and harm no other actor. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { address, type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
+import { warnOnce } from '#runtime/mailbox/misuse.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from './driver.ts';
@@ -132,6 +133,13 @@ test('an actor may ask or deliver a plain message, which is handled, and is warn
     'note of scripted is not declared with `question`, so it is never answered',
     'done',
   ]);
+});
+
+test('a thread remembers a limited number of warnings, because addresses may be named at run time', () => {
+  const said: string[] = [];
+  const host = { log: (_actor: unknown, _level: string, text: string) => said.push(text) };
+  for (let n = 0; n < 1000; n++) warnOnce(host as never, {} as never, `job-${n}`);
+  expect(said).toHaveLength(256);
 });
 
 test('the program may send any message to a local actor in either way', async () => {
