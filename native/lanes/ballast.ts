@@ -5,7 +5,7 @@
  */
 const ballast = new WeakMap<SharedArrayBuffer, ArrayBuffer>();
 
-/** Declares that this thread no longer needs the memory. */
-export const giveUpMemory = (memory: SharedArrayBuffer): void => {
-  ballast.set(memory, new ArrayBuffer(memory.byteLength));
+/** Declares that this thread no longer needs the memory. `bytes` is the size with which V8 counts it. */
+export const giveUpMemory = (memory: SharedArrayBuffer, bytes = memory.byteLength): void => {
+  ballast.set(memory, new ArrayBuffer(bytes));
 };

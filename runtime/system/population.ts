@@ -23,7 +23,7 @@ import { knownSendings } from './known-sendings.ts';
 import { layLanes } from './laying.ts';
 import { Links } from './links.ts';
 import { type Member, residentOf, settledOf } from './member.ts';
-import { sharedMemory } from './shared-memory.ts';
+import { giveUpShared, sharedMemory } from './shared-memory.ts';
 import { openSpares, type Spares } from './spares.ts';
 import { urgentModules } from './start-order.ts';
 import type { Link, MainControl, Seed, Sending, ThreadSetup } from './thread.ts';
@@ -307,9 +307,10 @@ export class Population {
     return this.spares.readyCount();
   }
 
-  /** Prevents further threads from starting. */
+  /** Prevents further threads from starting, and gives up the shared memory. */
   close(): Promise<void> {
     this.isClosed = true;
+    giveUpShared(this.memory);
     return this.spares.close();
   }
 
