@@ -11,12 +11,15 @@ import type { Wanted } from './thread.ts';
 export class Misfits {
   private readonly population: Population;
   private readonly warn: (text: string) => void;
+  /** The actors of the initial tree. Only they are found by name. */
+  private readonly initial: readonly Member[];
   /** The names of the addresses that have been warned of. */
   private readonly doubted = new Set<string>();
 
   constructor(population: Population, warn: (text: string) => void) {
     this.population = population;
     this.warn = warn;
+    this.initial = population.members;
   }
 
   /** Checks the `sends` of the initial tree, once its lanes are laid. */
@@ -57,9 +60,8 @@ export class Misfits {
     const isMeant = ({ place, address }: Member): boolean =>
       address === name &&
       place.actor !== name &&
-      place.origin === undefined &&
       resolve([{ ...place, actor: name }], '', name, branch).found !== 'none';
-    const place = this.population.members.find(isMeant)?.place;
+    const place = this.initial.find(isMeant)?.place;
     if (place === undefined) return;
     const text = `${standing(place)} is not found by the address ${name} of its module: give it \`actor: '${name}'\``;
     this.doubt(name, text);
