@@ -102,6 +102,14 @@ describe('a log tells who asked for what, and no port or server that it does not
     ]);
   });
 
+  test('dnsmasq with log-queries=extra names the interface of a link-local client', () => {
+    const lines = dnsmasq(
+      '1 fe80::ab:1%eth0/46039 query[A] www.example.org from fe80::ab:1',
+      '1 fe80::ab:1%eth0/46039 reply www.example.org is NXDOMAIN',
+    );
+    expect(said(lines)).toEqual(['fe80::ab:1:46039 > :::53 4+example.org lost']);
+  });
+
   test('Unbound: each question once, whether it logs queries, replies or both', () => {
     const all = [
       '10.0.0.20:0 > :::53 2+example.org unusual',

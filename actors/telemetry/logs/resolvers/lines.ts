@@ -43,7 +43,7 @@ const typeOf = (type: string): string => type.replace(/^type=?(?=\d+$)/i, '');
 
 /** With `log-queries=extra`, a number and the client's port come first. */
 const DNSMASQ = new RegExp(
-  String.raw`^${HOST}dnsmasq(?<process>\[\d+\])?: (?:(?<protocol>UDP|TCP) )?(?:\d+ ${ADDRESS}/(?<port>\d+) )?(?<words>.*)$`,
+  String.raw`^${HOST}dnsmasq(?<process>\[\d+\])?: (?:(?<protocol>UDP|TCP) )?(?:\d+ ${ADDRESS}${SCOPE}/(?<port>\d+) )?(?<words>.*)$`,
 );
 /** Names may contain spaces, so the client is taken from the end of the line. */
 const DNSMASQ_QUERY = new RegExp(
