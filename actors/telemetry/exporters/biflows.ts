@@ -2,20 +2,11 @@
  * A record with both directions (RFC 5103) usually names the initiator as its source. softflowd names the lower address instead, so
  * that a server would be blamed for what its clients do.
  */
-import type { Domain } from './domain.ts';
-import { type Cells, N } from './elements.ts';
 import { isInitiator } from './joining.ts';
 import { type FlowRecord, isIcmp } from './record.ts';
 
 export const turned = (addresses: Uint8Array): Uint8Array =>
   Uint8Array.from([...addresses.subarray(16), ...addresses.subarray(0, 16)]);
-
-/** An exporter does not sort its endpoints if it ever names the higher address first, or if it counts the bytes of the initiator. */
-export const noteOrder = (domain: Domain, { addresses, numbers }: Cells): void => {
-  domain.maySort &&=
-    Number.isNaN(numbers[N.payloadBytes]) &&
-    Buffer.compare(addresses.subarray(0, 16), addresses.subarray(16)) <= 0;
-};
 
 /** Puts the initiator first, by the rules for two records of one direction each. `backIcmp` is the reverse type * 256 + code, or NaN. */
 export const fromInitiator = (record: FlowRecord, backIcmp: number): FlowRecord => {

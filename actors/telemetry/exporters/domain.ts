@@ -73,8 +73,6 @@ export type Domain = {
   empty: number | undefined;
   /** Its records have shown that ulogd sends them. */
   isOfUlogd: boolean;
-  /** All its records with both directions may have been sorted by address (biflows.ts). */
-  maySort: boolean;
   /** When its last packet arrived. */
   heardUs: number;
 };
@@ -150,7 +148,7 @@ const renewed = (
     ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
     ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], clock: undefined },
     ...{ bootUs: undefined, ratesSeen: new Map<number, number>(), flagless: 0 },
-    ...{ empty: 0, isOfUlogd: false, maySort: true, announced: undefined, heardUs: nowUs },
+    ...{ empty: 0, isOfUlogd: false, announced: undefined, heardUs: nowUs },
   };
   const isSending = ({ heardUs }: Domain): boolean => Math.abs(nowUs - heardUs) <= SILENT_US;
   exporters.set(address, exporter);

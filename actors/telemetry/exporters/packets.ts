@@ -3,7 +3,7 @@
  * are arguments. No packet makes it throw, and unreadable ones are counted.
  */
 import { type Agent, type Agents, agents } from './agents.ts';
-import { fromInitiator, noteOrder, turned } from './biflows.ts';
+import { fromInitiator, turned } from './biflows.ts';
 import { type Copies, copies } from './copies.ts';
 import {
   type Clock,
@@ -110,7 +110,7 @@ const noteCount = (packets: number, { domain, cells, told }: Message): void => {
  * Emits the flow in the cells. Records with zero packets are skipped: they describe new connections, which are exported again later.
  * Some exporters sort the endpoints, so all traffic may be in the reverse direction.
  */
-const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
+const flowFrom = (message: Message, { isOfUlogd, isSorted }: Template): void => {
   const { domains, domain, clock, cells, told } = message;
   const { numbers, addresses } = cells;
   chooseFamily(cells);
@@ -132,7 +132,6 @@ const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
   if (forward !== undefined) noteCount(forward.packets, message);
   if (forward === undefined || forward.packets === 0) return;
   if (!hasBothEnds(cells)) return leaveOut(leftOut.NO_ADDRESS, domain, told);
-  if (back !== undefined) noteOrder(domain, cells);
   translate(cells);
   const times = timesOf(numbers, clock, domain.bootUs);
   const whole = checked(
@@ -161,7 +160,7 @@ const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
   // Open vSwitch is recognised by its relative times. From other exporters, equal counts mean a flood of identical flows.
   const mayBeScaled = !Number.isNaN(numbers[N.firstAgoUs]);
   if (added === undefined) return;
-  const record = domain.maySort ? fromInitiator(added, numbers[N.backIcmp]!) : added;
+  const record = isSorted ? fromInitiator(added, numbers[N.backIcmp]!) : added;
   if (isOfUlogd && !domain.isOfUlogd) told.say(ULOGD, domain.name);
   domain.isOfUlogd ||= isOfUlogd;
   if (isOfUlogd) told.flow(withoutAnswer(record), domain);

@@ -10,6 +10,8 @@ export type Template = {
   /** Whether its records describe the exporter instead of flows. */
   readonly isOptions: boolean;
   readonly isOfUlogd: boolean;
+  /** Whether its records name the lower address first, whoever began. */
+  readonly isSorted: boolean;
 };
 
 /** Marks a variable-length field (RFC 7011, 7). H3C uses it in NetFlow v9 as well. */
@@ -82,6 +84,16 @@ const compacted = (fields: readonly Field[]): readonly Field[] => {
   return kept;
 };
 
+/** The reverse elements that end every template of `softflowd -b`, before the flags or the ICMP type. They have the enterprise bit. */
+const REVERSED = [0x8001, 0x8002, 0x8005];
+
+/**
+ * Whether a template is that of `softflowd -b` (biflows.ts). Addresses cannot show this, because the clients of a private network are lower
+ * than most of their servers too.
+ */
+const isSorted = (ids: readonly number[]): boolean =>
+  REVERSED.every((id, at) => ids.at(at - REVERSED.length - 1) === id);
+
 type Head = { readonly id: number; readonly count: number; readonly scopes: number };
 
 const headAt = (view: DataView, at: number, isOptions: boolean, isIpfix: boolean): Head => {
@@ -126,7 +138,8 @@ export const learnTemplates = (
     if (found === undefined) return false;
     const fields = compacted(withoutScopes(found.fields, head.scopes));
     const { bytesMin, ids } = found;
-    remember(templates, head.id, { fields, bytesMin, isOptions, isOfUlogd: isOfUlogd(ids) });
+    const habits = { isOfUlogd: isOfUlogd(ids), isSorted: isSorted(ids) };
+    remember(templates, head.id, { fields, bytesMin, isOptions, ...habits });
     at = found.next;
   }
   return true;

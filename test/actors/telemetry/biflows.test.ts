@@ -25,18 +25,21 @@ const ENDS: readonly Field[] = [
   [4, 1],
 ];
 
-/** Each direction has its packets, its bytes, and the element `third`. */
-const flowsOf = (third: number, ...rows: readonly (readonly Value[])[]) => {
-  const way = [2, 1, third];
-  const fields = [
-    ...ENDS,
-    ...way.map((id): Field => [id, 2]),
-    ...way.map((id): Field => [id, 2, REVERSE]),
-  ];
+const flowsBy = (fields: readonly Field[], rows: readonly (readonly Value[])[]) => {
   const { read, flows } = reader();
   const sets = [set(2, template(256, fields)), data(256, fields, ...rows)];
   read(packetIpfix({ seconds: SECONDS }, ...sets));
   return flows;
+};
+
+const forward = (id: number): Field => [id, 2];
+const reverse = (id: number): Field => [id, 2, REVERSE];
+
+/** As softflowd exports it. In `row`, each direction has its packets, its bytes, and the element `third`. */
+const flowsOf = (third: number, row: readonly Value[]) => {
+  const [packets, bytes, last] = row.slice(-3) as [Value, Value, Value];
+  const fields = [...ENDS, ...[2, 1, third].map(forward), ...[1, 2, 5, third].map(reverse)];
+  return flowsBy(fields, [[...row.slice(0, -3), bytes, packets, 0, last]]);
 };
 
 test.each([
@@ -49,10 +52,14 @@ test.each([
   expect(flows).toMatchObject([{ forward: { bytes: 120 }, backward: { bytes: row[6] } }]);
 });
 
-test('an exporter that has once named the higher address first is believed, whatever the ports', () => {
-  const talk = [TCP, 9, 900, TALK, 9, 900, TALK];
-  const flows = flowsOf(6, [HIGH, LOW, 80, 3_389, ...talk], [LOW, HIGH, 20, 40_000, ...talk]);
-  expect(flows.map(ends)).toEqual([`${HIGH}:80 > ${LOW}:3389`, `${LOW}:20 > ${HIGH}:40000`]);
+test.each([
+  ['NFS', [800, 2_049, TCP, 9, 900, TALK, 9, 900, TALK]],
+  ['WireGuard', [40_000, 51_820, UDP, 9, 900, 0, 9, 900, 0]],
+  ['an ACK scan from port 80', [80, 3_389, TCP, 1, 40, ack, 1, 40, rst]],
+])('another exporter is believed, though it has only named lower addresses first: %s', (_, row) => {
+  const fields = [...ENDS, ...[2, 1, 6].map(forward), ...[2, 1, 6].map(reverse)];
+  const flows = flowsBy(fields, [[LOW, HIGH, ...row]]);
+  expect(flows.map(ends)).toEqual([`${LOW}:${row[0]} > ${HIGH}:${row[1]}`]);
 });
 
 test.each([
