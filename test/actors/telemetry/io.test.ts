@@ -283,6 +283,9 @@ test('a table with wrong columns is refused by the names of those that are missi
 
 test.each([
   ['newest first', (k: number) => -10 * k, 1],
+  ['shuffled', (k: number) => 100 * ((k * 17 + 39) % 40), 1],
+  ['an afternoon without PM', (k: number) => 10 * k - (k < 10 ? 0 : 43_200), 0],
+  ['one row of the next day', (k: number) => 10 * k + (k === 3 ? 86_400 : 0), 0],
   ['by their ends, with some long flows', (k: number) => 10 * k - (k % 4 === 0 ? 120 : 0), 0],
 ])('the log asks to sort a table only if most rows are out of order: %s', async (_, at, times) => {
   const zeros = FEATURE_NAMES.map(() => 0).join(',');
