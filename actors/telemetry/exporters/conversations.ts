@@ -160,8 +160,10 @@ const handOver = ({ flows, newest }: Waiting, slot: number): boolean => {
   const other = newest.find({ record, exporter, isOwn: false, hash: flows.get(slot, W.hash) });
   if (other === NONE) return false;
   const told = flows.record(other);
-  const both = told.sampling > 1 ? undefined : merged(record, told);
+  const merges = flows.get(other, W.merges);
+  const both = told.sampling > 1 ? undefined : merged(record, told, merges);
   if (both === undefined) return false;
+  flows.set(other, W.merges, merges + 1);
   learnSight(exporter.sight, both);
   flows.replace(other, both);
   return true;

@@ -86,21 +86,40 @@ export const isRepeated = (known: FlowRecord, told: FlowRecord): boolean => {
   return told.firstUs >= known.firstUs - PASSING_US && told.lastUs <= known.lastUs + PASSING_US;
 };
 
-/** Only large errors of a clock are corrected, so one router may be ahead by the rest while another is behind. */
+/** Synchronised router clocks differ by less than this, even though NetFlow v9 gives only whole seconds. */
+const SYNCHRONISED_US = 2e6;
+
+/** Only large offsets are corrected, so one router's clock may be this far ahead of another's. */
 const SKEW_US = 2 * OFF_MAX_US;
+
+/** A flow has few records: those of a third router, or of its last segment. More are separate flows between the same ports. */
+const SKEWED_MERGES_MAX = 2;
 
 const packetsOf = ({ forward, backward }: FlowRecord): number =>
   forward.packets + (backward?.packets ?? 0);
 
-/**
- * Merges two routers' records of one conversation, or returns undefined if their times do not overlap. Routers on one path report the
- * same traffic, and the record with more packets wins. With asymmetric routing, each reports one direction.
- */
-export const merged = (one: FlowRecord, other: FlowRecord): FlowRecord | undefined => {
-  if (one.firstUs > other.lastUs + SKEW_US || other.firstUs > one.lastUs + SKEW_US)
-    return undefined;
+const combined = (one: FlowRecord, other: FlowRecord): FlowRecord => {
   const isHalves = one.backward === undefined && other.backward === undefined;
   if (isHalves && isFromLower(one) !== isFromLower(other)) return joined(one, other, SKEW_US);
   const fuller = packetsOf(one) > packetsOf(other) ? one : other;
   return { ...fuller, lastUs: Math.max(one.lastUs, other.lastUs) };
+};
+
+/**
+ * Merges two routers' records of one conversation, or returns undefined if their times are too far apart. Routers on one path report
+ * the same traffic, and the record with more packets wins. With asymmetric routing, each reports one direction. `merges` is the number
+ * of records that were merged into `other` before.
+ */
+export const merged = (
+  one: FlowRecord,
+  other: FlowRecord,
+  merges: number,
+): FlowRecord | undefined => {
+  const gapUs = Math.max(one.firstUs - other.lastUs, other.firstUs - one.lastUs);
+  if (gapUs <= SYNCHRONISED_US) return combined(one, other);
+  if (gapUs > SKEW_US || merges >= SKEWED_MERGES_MAX) return undefined;
+  const both = combined(one, other);
+  // The difference of the clocks must not lengthen the flow, or a short connection would pass for a slow request.
+  const durationUs = Math.max(one.lastUs - one.firstUs, other.lastUs - other.firstUs);
+  return { ...both, firstUs: both.lastUs - durationUs };
 };

@@ -26,13 +26,15 @@ export const W = {
   isNewest: 16,
   /** How many duplicate records of this flow were dropped. */
   repeats: 17,
+  /** How many records of other exporters were merged into this flow. */
+  merges: 18,
 } as const;
-const PORTS = 18;
+const PORTS = 19;
 /** Protocol, ICMP type and code, and MARK, a byte each. */
-const KIND = 19;
+const KIND = 20;
 /** The TCP flags of both directions, 16 bits each. */
-const FLAGS = 20;
-const ADDRESSES = 21;
+const FLAGS = 21;
+const ADDRESSES = 22;
 const ADDRESSES_WORDS = ADDRESSES_BYTES / 4;
 
 const MARK = { isTimeUnknown: 1, isSample: 2, isBackward: 4 } as const;
@@ -143,7 +145,7 @@ const readRecord = (
 };
 
 export type WaitingFlows = {
-  /** The slot of a new record, with 0 in `isNewest` and `repeats`. */
+  /** The slot of a new record, with 0 in `isNewest`, `repeats` and `merges`. */
   add(record: FlowRecord, exporter: Exporter): number;
   /** Returns the record in a slot, without the fields that only logs provide. The object is reused, and valid until the next call. */
   record(slot: number): FlowRecord;
@@ -176,6 +178,7 @@ export const waitingFlows = (): WaitingFlows => {
       replace(slot, record);
       set(slot, W.isNewest, 0);
       set(slot, W.repeats, 0);
+      set(slot, W.merges, 0);
       return slot;
     },
     record: (slot) => readRecord(blockOf(slot), rowOf(slot), newest),

@@ -255,6 +255,20 @@ describe('several routers', () => {
     ).toEqual([[6, 6]]);
   });
 
+  test('do not make a flow longer by the difference of their clocks', () => {
+    const waiting = conversations(20, 100);
+    waiting.put(answer(4_000, { ago: 9 }), named('in'));
+    waiting.put(request(4_000), named('out'));
+    const flows = taken(waiting, NOW_S + 60, 10);
+    expect(flows.map(({ firstUs, lastUs }) => lastUs - firstUs)).toEqual([1e6]);
+  });
+
+  test('do not make one flow of a burst of flows between the same ports', () => {
+    const burst = Array.from({ length: 10 }, (_, k) => ({ ago: 10 - k }));
+    const told = burst.flatMap((when) => [...both('a', when), ...both('b', when)]);
+    expect(packetsOf(told).length).toBeGreaterThan(5);
+  });
+
   test('tell two flows where those were at different times, or are samples', () => {
     expect(packetsOf([...both('a'), ...both('b', { ago: 19 })])).toHaveLength(2);
     const sample = { sampling: 100 };
