@@ -5,7 +5,7 @@ import { TOPICS } from '#proto/wire/topics.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
-import { takeLock, withRemedy } from '#runtime/cli/lock.ts';
+import { takeLockOfStopped } from '#runtime/cli/lock.ts';
 import { closest, didYouMean } from '#runtime/topology/nearest.ts';
 import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import { commandBus } from './command-access.ts';
@@ -232,13 +232,13 @@ const withBus = async (
   const embedded = settings.driver === 'embedded';
   const file = join(folderAt(topology.node.dataDir, actor.path), EMBEDDED_FILE);
   if (embedded && !isThere(file)) return fail(io, `there is no bus yet at ${file}`);
-  const lock = embedded ? takeLock(topology.node.dataDir, Date.now()) : undefined;
+  const lock = embedded ? takeLockOfStopped(topology.node.dataDir) : undefined;
   if (lock?.ok === false) {
     // Whatever holds the lock may serve no bus, such as `rebuild-sql`.
     const served = isReading
       ? await connectBus(topology.node.dataDir).catch(() => undefined)
       : undefined;
-    if (served === undefined) return fail(io, withRemedy(lock.error));
+    if (served === undefined) return fail(io, lock.error);
     return using(io, Promise.resolve(served), (bus) => work(bus, settings));
   }
   try {

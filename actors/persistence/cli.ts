@@ -10,7 +10,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { prepareActors } from '#runtime/cli/launch.ts';
-import { takeLock, withRemedy } from '#runtime/cli/lock.ts';
+import { takeLockOfStopped } from '#runtime/cli/lock.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
 import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import { config } from './config.ts';
@@ -115,8 +115,8 @@ reads them again at the next start.`,
     const { options, positionals } = parsed.value;
     const topology = await io.topology(positionals[0]!, options.set);
     if (topology === undefined) return EXIT.configuration;
-    const lock = takeLock(topology.node.dataDir, Date.now());
-    if (!lock.ok) return fail(io, withRemedy(lock.error));
+    const lock = takeLockOfStopped(topology.node.dataDir);
+    if (!lock.ok) return fail(io, lock.error);
     try {
       const rebuilt = await run(topology, options.force ?? false);
       if (!rebuilt.ok) return fail(io, rebuilt.error);

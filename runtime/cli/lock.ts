@@ -132,12 +132,6 @@ const REASONS: { readonly [code: string]: string } = {
 const copied = (dataDir: string, file: string, { pid }: Holder): string =>
   `the data folder ${dataDir} is a copy (remove ${file} if it is never to run beside its original), and the original is in use by process ${pid}`;
 
-const UNUSABLE = 'cannot be used';
-
-/** Adds the remedy to an error of `takeLock`, for a command that needs the node stopped. A folder that cannot be used has its own. */
-export const withRemedy = (error: string): string =>
-  error.includes(` ${UNUSABLE}: `) ? error : `${error}: stop it first`;
-
 export type Lock = { readonly release: () => void };
 
 /** What root has made in another user's folder while it had the lock goes to that user, whose node could not open it otherwise. */
@@ -163,12 +157,14 @@ const lockOf = (file: string, hold: Hold): Lock => {
 /**
  * Takes `<dataDir>/node.lock`, making the folder if need be. The error is a sentence with the pid of the
  * holder. A lock whose process is dead is taken over. `isServed`: a node answers on the folder's control
- * socket. It holds the folder even if its process cannot be seen, as in another container.
+ * socket. It holds the folder even if its process cannot be seen, as in another container. `remedy` ends the error
+ * if the folder has a holder.
  */
 export const takeLock = (
   dataDir: string,
   nowMs: number,
   isServed = false,
+  remedy = '',
 ): Result<Lock, string> => {
   const file = path.join(dataDir, 'node.lock');
   let unused: Hold | undefined;
@@ -194,17 +190,21 @@ export const takeLock = (
     }
     const held = read(file);
     if (!isTaken && held !== undefined && held.folder !== '' && held.folder !== folder) {
-      return err(copied(dataDir, file, held));
+      return err(`${copied(dataDir, file, held)}${remedy}`);
     }
     const holder = held === undefined ? 'another process' : `process ${held.pid}`;
     const since = held === undefined ? '' : `, since ${new Date(held.sinceMs).toISOString()}`;
-    return err(`the data folder ${dataDir} is in use by ${holder}${since} (${file})`);
+    return err(`the data folder ${dataDir} is in use by ${holder}${since} (${file})${remedy}`);
   } catch (fault) {
     const { code, message } = fault as NodeJS.ErrnoException;
     const reason = REASONS[code ?? ''];
     const why = reason === undefined ? (code ?? message) : `${reason} (${code})`;
-    return err(`the data folder ${dataDir} ${UNUSABLE}: ${why}`);
+    return err(`the data folder ${dataDir} cannot be used: ${why}`);
   } finally {
     unused?.release();
   }
 };
+
+/** Takes the lock for a command that needs the node stopped. */
+export const takeLockOfStopped = (dataDir: string): Result<Lock, string> =>
+  takeLock(dataDir, Date.now(), false, ': stop it first');
