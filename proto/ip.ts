@@ -199,6 +199,9 @@ export const CLIENT_PORT_FROM = 32_768;
 /** How often TCP sends a segment before giving up. More segments with ACK indicate one direction of a working stream. */
 export const SEGMENT_REPEATS_MAX = 6;
 
+/** Whether an IP protocol number is that of ICMP or ICMPv6. */
+export const isIcmp = (protocol: number): boolean => protocol === 1 || protocol === 58;
+
 /** `type` is the ICMP or ICMPv6 type, and is ignored for other protocols. */
 export const isEchoRequest = (protocol: number, type: number): boolean =>
   protocol === 1 ? type === 8 : protocol === 58 && type === 128;

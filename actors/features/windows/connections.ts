@@ -3,9 +3,10 @@
  * An evicted handshake is never completed, so the counts of handshakes are lower bounds.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { isIcmp } from '#proto/ip.ts';
 import { type Connections, E, ENTRY_WORDS, LOW_HALF, STATE } from './conversation.ts';
 import { OVERTAKEN_S_MAX } from './overtaken.ts';
-import { isIcmp, type Segment } from './segment.ts';
+import type { Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
 import { isBeforeLogin, LOGIN, SMALL_BYTES } from './ssh-logins.ts';
 import { expectPayload, isEarlyAck, isNextPayload } from './stalls.ts';

@@ -5,9 +5,9 @@
 import { hidesOpenConnections, isOfLog } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, isIcmp, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
 import { WEB_PORTS } from '#proto/service-ports.ts';
-import { isIcmp, readControl, type Segment } from './segment.ts';
+import { readControl, type Segment } from './segment.ts';
 import { hashAddress } from './sketch.ts';
 import { clearTurn, isWeb, type Turn } from './turn.ts';
 

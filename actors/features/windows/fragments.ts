@@ -3,11 +3,12 @@
  * of them a second. They weigh as much as the first fragment that the same host has just sent to the same receiver.
  */
 import { PACKET_MARK } from '#proto/flow-batch.ts';
+import { isIcmp } from '#proto/ip.ts';
 import { isInternalAt } from '#proto/private-networks.ts';
 import { type Connections, E, STATE } from './conversation.ts';
 import { C, plus } from './counters.ts';
 import type { Host } from './host.ts';
-import { isIcmp, type Segment } from './segment.ts';
+import type { Segment } from './segment.ts';
 import { pair } from './sketch.ts';
 import type { Turn } from './turn.ts';
 

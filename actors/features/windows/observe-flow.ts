@@ -4,6 +4,7 @@
  */
 import { hasPresumedFlags, isOfLog } from '#proto/context.ts';
 import { FLOW, type WindowSide } from '#proto/flow-batch.ts';
+import { isIcmp } from '#proto/ip.ts';
 import { delayOf, LATE_MAX_S } from '#proto/late-flows.ts';
 import { RETRY_WEIGHT } from './acquaintances.ts';
 import { countBot } from './bots.ts';
@@ -28,7 +29,7 @@ import { countPartial, creditSender } from './partial-flows.ts';
 import { countPresumedRequests, presumedRequestsOf } from './presumed-requests.ts';
 import { expectReports, unexpectedOf } from './reports.ts';
 import { followRoutine } from './routines.ts';
-import { isIcmp, type Segment } from './segment.ts';
+import type { Segment } from './segment.ts';
 import { noteUnanswered } from './shared-address.ts';
 import { HISTOGRAM_BINS, weigh } from './sketch.ts';
 import type { Turn } from './turn.ts';

@@ -1,6 +1,6 @@
 /** Adds one packet to the windows: its volume counts for its sender and its receiver, and its connection for the initiator. */
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
-import { ARP_PROTOCOL } from '#proto/ip.ts';
+import { ARP_PROTOCOL, isIcmp } from '#proto/ip.ts';
 import { noteAnswerSize } from './answer-sizes.ts';
 import { handshakeTurns, isBare } from './bare-sessions.ts';
 import { countBot } from './bots.ts';
@@ -41,7 +41,7 @@ import { isLateRequest, recallSynAck, swapRoles } from './overtaken.ts';
 import { noteRepeat } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
 import { followRoutine, noteFleet } from './routines.ts';
-import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
+import { hashOfPort, readSegment, type Segment } from './segment.ts';
 import { noteClient, noteOvertaken, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
 import { countSyn } from './syns.ts';

@@ -2,7 +2,7 @@
 import { DOUBT } from '#proto/doubts.ts';
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { type HomeNetworks, NO_NETWORKS } from '#proto/home-networks.ts';
-import { isEchoRequest } from '#proto/ip.ts';
+import { isEchoRequest, isIcmp } from '#proto/ip.ts';
 import { hashAddress, mix } from './sketch.ts';
 
 export type Segment = {
@@ -86,8 +86,6 @@ const { offset: P, size: SIZE } = PACKET;
 const WEB_MARKS = PACKET_MARK.page | PACKET_MARK.parts | PACKET_MARK.passedOn;
 const ICMP = 1;
 export const ICMP6 = 58;
-
-export const isIcmp = (protocol: number): boolean => protocol === ICMP || protocol === ICMP6;
 
 const TCP = 6;
 const UDP = 17;

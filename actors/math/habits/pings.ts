@@ -4,6 +4,7 @@
  */
 import { renew } from '#proto/bounded-map.ts';
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
+import { isIcmp } from '#proto/ip.ts';
 import { pairDigitsAt } from '#proto/known-addresses.ts';
 
 /** Payload of pings that differed from the one before, by pair of hosts and within an hour. */
@@ -12,7 +13,6 @@ export type Pings = Map<string, { readonly sinceS: number; bytes: number }>;
 const HOUR_S = 3_600;
 export const PING_BYTES = 4_000;
 const PAIRS_MAX = 1_024;
-const ICMP: ReadonlySet<number> = new Set([1, 58]);
 /** Both directions together carry at most twice the data, with a margin for lost packets. */
 const ECHO_MAX = 2.1;
 const UNUSABLE = FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown;
@@ -21,8 +21,7 @@ const { get, size, offset } = FLOW;
 
 /** Returns the bytes that one host has sent to another in changing pings, if they reach the limit. */
 export const hearPings = (pings: Pings, view: DataView, row: number): number | undefined => {
-  if (!ICMP.has(get.protocol(view, row)) || (get.marks(view, row) & UNUSABLE) !== 0)
-    return undefined;
+  if (!isIcmp(get.protocol(view, row)) || (get.marks(view, row) & UNUSABLE) !== 0) return undefined;
   const told = get.nameBytes(view, row);
   if (told === 0 || get.payloadBytes(view, row) > ECHO_MAX * told) return undefined;
   const key = pairDigitsAt(view, row * size + offset.source);

@@ -3,7 +3,7 @@
  * are arguments. No packet makes it throw, and unreadable ones are counted.
  */
 import { type Agent, type Agents, agents } from './agents.ts';
-import { fromInitiator, turned } from './biflows.ts';
+import { fromInitiator } from './biflows.ts';
 import { type Copies, copies } from './copies.ts';
 import {
   type Clock,
@@ -22,7 +22,7 @@ import { type Cells, chooseFamily, hasBothEnds, N, newCells, translate } from '.
 import { completeEvent, isMereEvent } from './firewall-events.ts';
 import * as leftOut from './left-out.ts';
 import { clockOf, hasGoneWrong, timesOf, untilOf } from './moments.ts';
-import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
+import { type FlowRecord, recordOf, type Said, swapped, type Way } from './record.ts';
 import { noteStart } from './restart.ts';
 import { samplingIn } from './sampling.ts';
 import { unscaled } from './scaled-counts.ts';
@@ -136,7 +136,7 @@ const flowFrom = (message: Message, { isOfUlogd, isSorted }: Template): void => 
   const times = timesOf(numbers, clock, domain.bootUs);
   const whole = checked(
     {
-      addresses: isTurned ? turned(addresses) : addresses,
+      addresses: isTurned ? swapped(addresses) : addresses,
       sourcePort: numbers[isTurned ? N.destinationPort : N.sourcePort]!,
       destinationPort: numbers[isTurned ? N.sourcePort : N.destinationPort]!,
       protocol: numbers[N.protocol]!,

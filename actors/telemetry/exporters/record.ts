@@ -1,5 +1,6 @@
 /** A flow record, independent of the export protocol. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { isIcmp } from '#proto/ip.ts';
 
 /** The traffic in one direction. */
 export type Way = {
@@ -87,7 +88,17 @@ export const asks = (record: FlowRecord): boolean =>
 
 export const ADDRESSES_BYTES = 32;
 
-export const isIcmp = (protocol: number): boolean => protocol === 1 || protocol === 58;
+/** The addresses of a record with the destination first. */
+export const swapped = (addresses: Uint8Array): Uint8Array =>
+  Uint8Array.of(...addresses.subarray(16), ...addresses.subarray(0, 16));
+
+/** The record as its destination would tell it. `forward` and `backward` are the directions before the turn. */
+export const turned = (record: FlowRecord, forward: Way, backward: Way): FlowRecord => ({
+  ...record,
+  addresses: swapped(record.addresses),
+  ...{ sourcePort: record.destinationPort, destinationPort: record.sourcePort },
+  ...{ forward: backward, backward: forward },
+});
 
 const PACKETS_MAX = 0xffff_ffff;
 

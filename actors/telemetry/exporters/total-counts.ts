@@ -7,7 +7,7 @@ import { hex } from '#proto/bytes.ts';
 import { admit, type CrowdedLru, newCrowdedLru } from '#proto/crowded-lru.ts';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { peek } from '#proto/lru.ts';
-import type { FlowRecord, Way } from './record.ts';
+import { type FlowRecord, turned, type Way } from './record.ts';
 
 export type Totals = {
   /** The newest record of each long flow. */
@@ -34,13 +34,6 @@ const added = (now: Way, before: Way): Way => ({
 });
 
 const isPossible = ({ packets, bytes }: Way): boolean => packets >= 0 && bytes >= packets;
-
-const turned = (record: FlowRecord, forward: Way, backward: Way): FlowRecord => ({
-  ...record,
-  addresses: Uint8Array.of(...record.addresses.subarray(16), ...record.addresses.subarray(0, 16)),
-  ...{ sourcePort: record.destinationPort, destinationPort: record.sourcePort },
-  ...{ forward: backward, backward: forward },
-});
 
 /**
  * Returns what a record adds to the previous one, or undefined if it adds nothing. `origin` names the domain and the flow's start in
