@@ -168,7 +168,18 @@ process.exit();`,
 
   test('a request is not carried out if the large process has ended before the small one has started', async () => {
     const file = path.join(folder.path, 'touched');
-    const child = script('early', `void run('touch', '${file}'); process.exit();`);
+    // On a busy machine the small process could start first, so it waits until it has lost its parent.
+    const orphaned = path.join(folder.path, 'orphaned.mjs');
+    writeFileSync(
+      orphaned,
+      'while (process.ppid === Number(process.env.PARENT)) await new Promise((again) => setTimeout(again, 5));',
+    );
+    const child = script(
+      'early',
+      `Object.assign(process.env, { PARENT: process.pid, NODE_OPTIONS: '--import=${orphaned}' });
+void run('touch', '${file}');
+process.exit();`,
+    );
     // The small process shares the error output, so that ends only with both.
     await once(child.stderr, 'end');
     expect(existsSync(file)).toBe(false);
