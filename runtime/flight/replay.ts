@@ -61,6 +61,20 @@ export const parseReport = (text: string): CrashReport => {
   return report as CrashReport;
 };
 
+const thrownOf = (error: unknown): Replayed['thrown'] => {
+  const texts = errorTexts(error);
+  return { ...texts, stack: inSources(texts.stack) };
+};
+
+const isSame = (thrown: Replayed['thrown'], { error }: Dump): boolean => {
+  // The reports of earlier releases have the same text for every plain object.
+  const isAnyObject = error.name === '' && error.message === NO_TEXT;
+  return (
+    thrown?.name === error.name &&
+    (isAnyObject || shownError(thrown.message) === shownError(error.message))
+  );
+};
+
 /** `dump.phase` must not be 'io'. `show` converts the state for display. */
 export const replayDump = (
   dump: Dump,
@@ -71,7 +85,15 @@ export const replayDump = (
   const stoodIn = new Set<string>();
   const supply = (from: unknown): Supply => supplyFrom(actor, from, (place) => stoodIn.add(place));
   const config = decodeValue(dump.config, supply(undefined));
-  const fresh: unknown = actor.core.init(config);
+  let fresh: unknown;
+  try {
+    fresh = actor.core.init(config);
+  } catch (error) {
+    if (dump.phase !== 'start') throw error;
+    const thrown = thrownOf(error);
+    const nothing = { message: undefined, stateBefore: undefined, effects: [] };
+    return { reproduced: isSame(thrown, dump), thrown, ...nothing, stoodIn: [...stoodIn] };
+  }
   // A report about `start` may contain no state. Then the fresh one is used.
   const state = dump.stateIs === 'none' ? fresh : decodeValue(dump.state, supply(fresh));
   const message = decodeValue(dump.message, supply(undefined)) as Message | null;
@@ -83,15 +105,9 @@ export const replayDump = (
     if (dump.phase === 'step') core.step(state, message, fx, dump.atMs);
     else if (dump.phase !== 'io') core[dump.phase]?.(state, fx, dump.atMs);
   } catch (error) {
-    const texts = errorTexts(error);
-    thrown = { ...texts, stack: inSources(texts.stack) };
+    thrown = thrownOf(error);
   }
-  const { error } = dump;
-  // The reports of earlier releases have the same text for every plain object.
-  const isAnyObject = error.name === '' && error.message === NO_TEXT;
-  const reproduced =
-    thrown?.name === error.name &&
-    (isAnyObject || shownError(thrown.message) === shownError(error.message));
+  const reproduced = isSame(thrown, dump);
   const effects = take();
   return {
     ...{ reproduced, thrown, message: message ?? undefined, stateBefore, effects },

@@ -2,6 +2,7 @@
  * The crash report of an actor: the message that it was handling, the state before it, the messages
  * before that, and the error.
  */
+import { unixMs } from '#native/clock.ts';
 import { bounded } from '../control/bounded.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import type { OwnPlace } from '../own-place.ts';
@@ -30,7 +31,7 @@ export type Dump = {
   /** The place that was passed to the actor's `init`. Reports from earlier releases lack it. */
   readonly place?: OwnPlace | undefined;
   readonly incarnation: number;
-  /** What threw: `start`, `step` or `drain` of the core, or the actor's io. */
+  /** What threw: `start`, `step` or `drain` of the core, or the actor's io. `start` includes `init`. */
   readonly phase: 'start' | 'step' | 'drain' | 'io';
   /** The message that was being handled; null when there was none. */
   readonly message: Encoded;
@@ -97,6 +98,33 @@ export const dumpOf = (mailbox: ActorContext, kind: string, error: unknown): Dum
   }
 };
 
+/** The same for an actor whose `init` has thrown, which has no mailbox yet. */
+export const dumpOfInit = (who: Who, incarnation: number, error: unknown): Dump | undefined => {
+  try {
+    return {
+      ...{ ...originOf(who), incarnation, phase: 'start', message: null, atMs: unixMs() },
+      ...{
+        error: errorTexts(error),
+        stateIs: 'none',
+        why: 'init threw',
+        state: null,
+        messages: [],
+      },
+    };
+  } catch {
+    return undefined;
+  }
+};
+
+type Who = Pick<ActorContext, 'actor' | 'module' | 'config'>;
+
+const originOf = ({ actor, module, config }: Who) => ({
+  actor: actor.self.name,
+  module,
+  config: encodeValue(config),
+  place: actor.place,
+});
+
 const dumped = (mailbox: ActorContext, kind: string, error: unknown): Dump => {
   const kept = mailbox.flight.kept();
   const last = kept.at(-1);
@@ -107,10 +135,7 @@ const dumped = (mailbox: ActorContext, kind: string, error: unknown): Dump => {
     ? statesOf(mailbox)
     : ({ stateIs: 'none', why: 'io failed, not the core', state: null } as const);
   return {
-    actor: mailbox.actor.self.name,
-    module: mailbox.module,
-    config: encodeValue(mailbox.config),
-    place: mailbox.actor.place,
+    ...originOf(mailbox),
     incarnation: mailbox.out.incarnation,
     phase,
     message: phase === 'step' ? encodeValue(last!.message) : null,

@@ -1,10 +1,29 @@
-/** Cleans up after an actor whose `start` has thrown. The failure itself is reported by whoever has opened the actor. */
-import { dumpOf } from '../flight/report.ts';
+/** Cleans up after an actor whose `init` or `start` has thrown. The failure itself is reported by whoever has opened the actor. */
+import { dumpOf, dumpOfInit } from '../flight/report.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { ThreadEvent } from '../system/thread.ts';
+import { type Birthplace, mailboxOf } from './birth.ts';
 import { crashReason, logFailedClose, thrown } from './host.ts';
+import type { Loaded } from './loading.ts';
 import { closeIo, withDeadline } from './port.ts';
+import type { Telling } from './telling.ts';
+
+/** Creates the actor's mailbox. If its `init` throws, the crash dump is sent ahead of the failure. */
+export const bornOrDumped = (place: Birthplace, loaded: Loaded, telling: Telling): Mailbox => {
+  try {
+    return mailboxOf(place, loaded);
+  } catch (error) {
+    const { index: actor, module, config } = loaded.resident;
+    const { path } = place.setup.places[actor]!;
+    const reason = crashReason(error);
+    const crash = { actor, path, reason, kind: 'start', trace: '', ...thrown(error) };
+    const who = { actor: loaded.actor, module, config };
+    const dump = dumpOfInit(who, place.machine.register.incarnation(actor), error);
+    telling.now({ kind: 'dumped', crash, dump });
+    throw error;
+  }
+};
 
 /** The crash dump, which is sent ahead of the failure. */
 export const dumpedStart = (mailbox: Mailbox, error: unknown): ThreadEvent => {

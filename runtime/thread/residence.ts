@@ -35,9 +35,8 @@ import type {
 } from '../system/thread.ts';
 import { Sight } from '../trace/sight.ts';
 import type { TapSpec } from '../trace/tap.ts';
-import { mailboxOf } from './birth.ts';
 import { beginDrain, isDraining } from './draining.ts';
-import { closeUnstarted, dumpedStart } from './failed-start.ts';
+import { bornOrDumped, closeUnstarted, dumpedStart } from './failed-start.ts';
 import { type Fall, hostOf, logFailedClose, thrown } from './host.ts';
 import { type Loaded, loadStaying, protocolOf, sendingsOfAll } from './loading.ts';
 import { type Passivation, passivate } from './passivation.ts';
@@ -255,7 +254,7 @@ export class Residence implements ThreadControl {
   private async begin(actor: number): Promise<void> {
     const entry = this.loaded.get(actor)!;
     const { host, machine, setup, wiring } = this;
-    const mailbox = mailboxOf({ host, machine, setup, wiring }, entry);
+    const mailbox = bornOrDumped({ host, machine, setup, wiring }, entry, this.telling);
     this.mailboxes.set(actor, mailbox);
     mailbox.metrics.gauge('suspended', 0);
     try {

@@ -96,12 +96,12 @@ test('a failure of io and a killed thread are reported as what they are: nothing
   expect(killed).toMatchObject({ kind: 'thread', dump: null });
 });
 
-test('a start that throws is reported, and replayed', async () => {
+test.each(['init', 'start'])('a throw in %s is reported, and replayed', async (falls) => {
   driver = openDriver();
   const dataDir = mkdtempSync(path.join(tmpdir(), 'cybermesh-crash-'));
-  const falling = actor('fragile', module, { config: { falls: 'start' } });
+  const falling = actor('fragile', module, { config: { falls } });
   const failed = testSystem([actor('echo', fixture('echo')), falling], { dataDir });
-  await expect(failed).rejects.toThrow('fell at the start');
+  await expect(failed).rejects.toThrow(`fell at the ${falls}`);
   const folder = crashFolder(dataDir);
   const report = parseReport(readFileSync(path.join(folder, readdirSync(folder)[0]!), 'utf8'));
   expect(report).toMatchObject({ kind: 'start', dump: { phase: 'start' } });
