@@ -4,7 +4,8 @@
  */
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
-import { PACKET, PACKET_MARK, TCP_FLAG } from '#proto/flow-batch.ts';
+import { PACKET, PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
+import { NON_WEB_PORTS } from '#proto/service-ports.ts';
 import { S, totalOf } from './state.ts';
 
 const { offset: P } = PACKET;
@@ -26,12 +27,25 @@ const REQUEST = {
   stalled: 0x10,
   answeredLate: 0x20,
   reused: 0x40,
+  /** The initiator's first payload in this flow began a request. */
+  begun: 0x80,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
 const STALLING = REQUEST.unfinished | REQUEST.stalled | REQUEST.full;
 
 const isLate = (slab: Float64Array, base: number, timeUs: number): boolean =>
   timeUs - slab[base + S.requestUs]! > AT_ONCE_US;
+
+/** A slow request grows by no more than this at a time, and a whole request over TLS is longer. */
+const DRIP_BYTES_MAX = 100;
+
+/** Whether a segment is not just the next few bytes of a slow web request that began before the flow did. */
+const beginsRequest = (view: DataView, at: number, bytes: number): boolean => {
+  const speech = view.getUint8(at + P.speech);
+  if (speech === SPEECH.webRequest) return true;
+  if (speech === SPEECH.secret && bytes > DRIP_BYTES_MAX) return true;
+  return NON_WEB_PORTS.has(view.getUint16(at + P.destinationPort, true));
+};
 
 const heedRequest = (
   slab: Float64Array,
@@ -48,6 +62,7 @@ const heedRequest = (
   let state = slab[base + S.request]! & ~REQUEST.unfinished;
   const isNew = (state & REQUEST.pending) === 0;
   const isAfterPause = !isFirst && isLate(slab, base, timeUs);
+  if (isFirst && beginsRequest(view, at, bytes)) state |= REQUEST.begun;
   if (isNew) slab[base + S.requestUs] = timeUs;
   if (isAfterPause && isNew) state |= REQUEST.reused;
   else if (isAfterPause) {
@@ -113,7 +128,7 @@ export const heedSegment = (
 export const pausesOf = (slab: Float64Array, base: number): number => {
   const state = slab[base + S.request]!;
   if ((state & STALLING) !== 0) return CONTEXT.stalled;
-  if (slab[base + S.syn] === 0) return 0;
+  if (slab[base + S.syn] === 0 && (state & REQUEST.begun) === 0) return 0;
   const isUnanswered =
     (state & REQUEST.pending) !== 0 &&
     (totalOf(slab, base + S.bwdLength) === 0 || isLate(slab, base, slab[base + S.lastUs]!));

@@ -47,6 +47,25 @@ test.each([
   expect(await reported({ port }, script)).toEqual([]);
 });
 
+/** The connection is older than the sensor's flow, as those of a pool are. */
+const pooled =
+  (script: Script): Script =>
+  (line, scene) => {
+    scene.packets.length -= 3;
+    script(line, scene);
+  };
+
+test.each([
+  ['a web request', 80, `${HEAD}\r\n`, []],
+  ['a request over TLS', 443, DATA.padEnd(300, 'a'), []],
+  ['a query', 5432, 'Q\0\0\0\x0dSELECT 1\0', []],
+  ['a few more bytes over TLS', 443, DATA.padEnd(30, 'a'), ['dos drop']],
+] as const)('an old connection gets no response to %s', async (_, port, request, expected) => {
+  expect(await reported({ port, perSecond: 2 }, pooled(hangs(request, 'client')))).toEqual(
+    expected,
+  );
+});
+
 test.each([
   ['head', HEAD],
   ['body', `${POST}{`],
