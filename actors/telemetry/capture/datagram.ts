@@ -16,7 +16,7 @@ import { hashOfLetters, lettersAt, webTextAt } from './letters.ts';
 import { NONE } from './link.ts';
 import { putNamedAddresses } from './named-address.ts';
 import { DNS_PORT, putQuestion } from './question.ts';
-import { speechAt } from './speech.ts';
+import { keptEndOf, speechAt } from './speech.ts';
 import { insideOf, NO_TUNNEL, type Trust } from './tunnel.ts';
 import { isUnfinished } from './web-marks.ts';
 import { putWords } from './words.ts';
@@ -167,7 +167,7 @@ const tcp = (frame: Frame, end: number, out: DataView, base: number): void => {
   upper.bytes -= headerBytes;
   const payloadAt = at + headerBytes;
   if (upper.bytes > 0) {
-    const kept = Math.min(end, payloadAt + upper.bytes);
+    const kept = keptEndOf(payloadAt, upper.bytes, end);
     const words = speechAt(view, payloadAt, kept);
     const isDenied =
       words === SPEECH.other && isAnswer(out, base) && isDenial(view, payloadAt, kept);

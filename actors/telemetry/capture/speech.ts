@@ -153,6 +153,18 @@ const isBlank = (view: DataView, at: number, bytes: number): boolean => {
   return true;
 };
 
+/** No protocol can be recognised by fewer bytes. */
+const TELLING_BYTES_MIN = 4;
+
+/**
+ * Where the captured part of a payload of `bytes` ends. If a snap length has left too little of it, nothing counts, because those bytes would
+ * pass for a whole message of an unknown protocol, or for the reply of a SOCKS proxy.
+ */
+export const keptEndOf = (at: number, bytes: number, end: number): number => {
+  if (at + bytes <= end) return at + bytes;
+  return end - at < TELLING_BYTES_MIN ? Math.min(at, end) : end;
+};
+
 /** One of SPEECH for the payload at `at`, of which the capture kept the bytes up to `end`. */
 export const speechAt = (view: DataView, at: number, end: number): number => {
   const bytes = Math.min(WORDS_BYTES, end - at);

@@ -62,6 +62,13 @@ test('at other ports, failed logins are only inferred without their payload', ()
   expect(loginsOf(21, said, HEADERS_BYTES)).toEqual([10, LOGIN_DOUBT.inferred]);
 });
 
+test.each([1, 2, 3])('%i bytes of a longer payload say no more than the headers', (bytes) => {
+  const snap = HEADERS_BYTES + bytes;
+  expect(loginsOf(22, WRONG_PASSWORD.map(textOf), snap)).toEqual([10, LOGIN_DOUBT.none]);
+  // A SOCKS proxy rejects a login with the first two of these bytes.
+  expect(loginsOf(80, [textOf(200), `\x01\x01${textOf(900)}`], snap)[0]).toBe(0);
+});
+
 test('a 401 is only an inferred failure if the headers of its request are cut off', () => {
   const saying = (header: string): string[] => [
     `GET /private/ HTTP/1.1\r\nHost: intranet.example\r\n${header}\r\n\r\n`,
