@@ -22,14 +22,7 @@ import {
 } from './failures.ts';
 import { countFragment, expectFragments } from './fragments.ts';
 import { followTransfers } from './ftp-transfers.ts';
-import {
-  type Host,
-  isNewRefusal,
-  LENGTH_CLASSES,
-  markFailure,
-  notePeer,
-  TOP_PEERS,
-} from './host.ts';
+import { type Host, isNewRefusal, LENGTH_CLASSES, notePeer, TOP_PEERS } from './host.ts';
 import { heedCallout, heedIntrusion } from './intrusions.ts';
 import { noteArrival, openPool } from './leases.ts';
 import { countLogins, noteWork } from './logins.ts';
@@ -42,11 +35,12 @@ import { noteRepeat } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
 import { followRoutine, noteFleet } from './routines.ts';
 import { isSought, noteSearch } from './searches.ts';
-import { hashOfPort, readSegment, type Segment } from './segment.ts';
+import { readSegment, type Segment } from './segment.ts';
 import { noteClient, noteOvertaken, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
 import { countSyn } from './syns.ts';
 import { isRequest, isWeb, type Turn } from './turn.ts';
+import { countRefusalUnasked, isRefusalUnasked } from './unasked-refusals.ts';
 import { isCutOff } from './uplink.ts';
 import { advance, burst, open, type Windows } from './windows.ts';
 
@@ -283,33 +277,6 @@ const onDhcp = (windows: Windows, view: DataView, row: number, turn: Turn): void
   burst(windows, pool);
 };
 
-/** Lower ports belong to well-known services, and clients do not send from them. */
-const CLIENT_PORT_MIN = 1_024;
-
-/**
- * A recording may contain only the responses to a scan. A host refuses a SYN or a stray segment from the probed port, with a window of
- * 0. A RST flood goes to a service port instead, and usually has a nonzero window.
- */
-const isRefusalUnasked = ({ tcpFlags, windowBytes, destinationPort }: Segment, turn: Turn) =>
-  turn.stray &&
-  (tcpFlags & ~TCP_FLAG.ack) === TCP_FLAG.rst &&
-  windowBytes === 0 &&
-  destinationPort >= CLIENT_PORT_MIN;
-
-/**
- * Counts a failure for the receiver of the reset, which must have sent the probe. Servers also reset idle clients, so this counts
- * towards a scan of many ports on one host (as datagrams do), and not of one port on many hosts.
- */
-const countRefusalUnasked = (windows: Windows, view: DataView): void => {
-  const { protocol, sourceHash, sourcePort, destinationAt, destinationHash, second } =
-    windows.segment;
-  const asker = open(windows, 'source', destinationHash, view, destinationAt);
-  if (asker === undefined) return;
-  plus(asker, C.flows);
-  countSender(asker, windows.segment, view);
-  markFailure(asker, sourceHash, hashOfPort(protocol, sourcePort), false, second);
-};
-
 /** Follows the current packet in its conversation, and counts its effects. */
 const converse = (
   windows: Windows,
@@ -345,7 +312,7 @@ const converse = (
   if (turn.completed) noteConnection(windows, view, true);
   else noteUnprovenCall(windows, view, turn);
   noteLongService(windows, view, turn);
-  if (isRefusalUnasked(p, turn)) return countRefusalUnasked(windows, view);
+  if (isRefusalUnasked(windows, turn, receiver)) return countRefusalUnasked(windows, view);
   // A seeming answer may turn out to be a late request, which then counts as one.
   if (!turn.fromInitiator) onAnswer(windows, view, row, turn);
   if (turn.fromInitiator) countParties(windows, view, sender, receiver, turn);

@@ -52,6 +52,22 @@ test('a recording of nothing but refusals tells of the one who asked', () => {
   }
 });
 
+test('the victim of a spoofed SYN flood has not probed those who reset its answers', () => {
+  const flood = (synsTo: number): Packet[] =>
+    Array.from({ length: 600 }, (_, i) => ({
+      ...{ atMs: i, from: `198.51.${i >> 8}.${i & 255}`, to: A, fromPort: 2_000 + i, window: 0 },
+      ...(i % 10 === 9 ? { toPort: 30_120, flags: RST } : { toPort: synsTo, flags: SYN }),
+    }));
+  const own = { atMs: 0, from: A, to: B, flags: SYN };
+  const failed = (packets: Packet[]): number => {
+    const calls = Array.from({ length: 20 }, () => own);
+    return lastWindow(windowsOf([...calls, ...packets]), 'source', A, 10_000).of('failedPairs');
+  };
+  expect(failed(flood(30_120))).toBeLessThan(5);
+  // A flood at another port does not hide a scan.
+  expect(failed(flood(80))).toBeGreaterThan(50);
+});
+
 test('whoever goes by names is no scanner, although nobody lets him through; but other ports have no names', () => {
   const callsAt = (toPort: number, isNamed: boolean): Packet[] =>
     Array.from({ length: 60 }, (_, i) => {
