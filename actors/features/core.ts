@@ -224,6 +224,23 @@ const passed = (state: State, message: Batch, fx: Fx): void => {
   sources.evicted = destinations.evicted = 0;
 };
 
+const finishedFlows = (state: State): readonly FlowBatch[] => {
+  const flows = state.meter.take(true);
+  for (const { columns, count } of flows) {
+    describeInitiators(state.windows, recordsOf(columns), count);
+  }
+  return flows;
+};
+
+/**
+ * Sends what is left from before the clock was set back. If it came with or after the new windows, an attack would become another
+ * incident at each change between the two times.
+ */
+const endTimeline = (state: State, fx: Fx): void => {
+  state.meter.confirmSetBack();
+  handOut(state, finishedFlows(state), GOES_ON, fx);
+};
+
 const onPackets = (state: State, message: Packets, fx: Fx): void => {
   const view = recordsOf(message.packets);
   let begun = 0;
@@ -232,7 +249,9 @@ const onPackets = (state: State, message: Packets, fx: Fx): void => {
     if (state.meter.packet(view, row)) begun += 1;
   }
   for (let row = 0; row < message.count; row++) {
+    const { second } = state.windows;
     observePacket(state.windows, view, row);
+    if (state.windows.second < second) endTimeline(state, fx);
     // Closing a second may produce many records. They are sent early, so that the next second has room for its own.
     while (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
   }
@@ -240,11 +259,7 @@ const onPackets = (state: State, message: Packets, fx: Fx): void => {
     state.meter.flush();
     flushWindows(state.windows);
   }
-  const flows = state.meter.take(true);
-  for (const { columns, count } of flows) {
-    describeInitiators(state.windows, recordsOf(columns), count);
-  }
-  handOut(state, flows, message, fx);
+  handOut(state, finishedFlows(state), message, fx);
   if (message.count > 0) fx.emit('packets', message.count);
   if (begun > 0) fx.emit('flows_begun', begun);
   fx.gauge('flows_open', state.meter.open());

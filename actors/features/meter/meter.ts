@@ -68,6 +68,8 @@ export type Meter = {
   take(all: boolean): FlowBatch[];
   /** Advances the capture time and emits the idle and closed flows that are due. */
   advance(timeUs: number): void;
+  /** The clock is known to have been set back, so the flows from before need not wait for the new timeline to last. */
+  confirmSetBack(): void;
   /** Ends every open flow. */
   flush(): void;
   reset(): void;
@@ -340,6 +342,10 @@ export const createMeter = (config: MeterConfig, home?: HomeNetworks): Meter => 
       return out.full.splice(0);
     },
     advance: (timeUs) => tick(state, Math.max(timeUs, state.clockUs)),
+    confirmSetBack: () => {
+      state.backUs = 0;
+      sweep(state);
+    },
     flush: () => {
       const { table } = state;
       while (table.ended.tail !== -1) finish(state, table.ended.tail, 'flush');

@@ -107,6 +107,22 @@ test('ensemble and engines get the same batches, the ensemble first', () => {
   expect(toldTo(effects, 'ensemble')[0]?.capture).toBe('pcap:x.pcap');
 });
 
+test('everything from before the clock was set back is sent first, and by itself', () => {
+  const packets = scan(1_200).map((one, i) => ({
+    ...one,
+    timeUs: one.timeUs! - (i < 450 ? 0 : 36e8),
+  }));
+  const { effects } = run(messagesOf(batchesOf(pcap(packets), 900)));
+  const areOld = toldTo(effects, 'ensemble').map(({ aggregates, windows, columns, flows }) => {
+    const timesMs = [
+      ...Array.from({ length: windows }, (_, row) => WINDOW.get.lastMs(recordsOf(aggregates), row)),
+      ...Array.from({ length: flows }, (_, row) => FLOW.get.lastUs(recordsOf(columns), row) / 1e3),
+    ];
+    return [...new Set(timesMs.map((ms) => ms >= 1.7e12))];
+  });
+  expect(areOld).toEqual([[true], [false], [false]]);
+});
+
 test('the most windows of a batch fit a shared field', () => {
   expect(WINDOWS_MAX * WINDOW.size).toBeLessThanOrEqual(SLAB_DEFAULTS.bytes);
 });
