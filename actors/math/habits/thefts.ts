@@ -27,6 +27,8 @@ type Load = {
   isWeb: boolean;
   /** The data is posted to a script on a server from which nothing was ever fetched. */
   isBlind: boolean;
+  /** The server has sent data. `downBytes` does not show that if the connection began before the counted hour. */
+  isAnswered?: boolean;
 };
 
 export type Thefts = {
@@ -83,15 +85,16 @@ const NO_SIGNS = {
   isShare: false,
   isWeb: false,
   isBlind: false,
+  isAnswered: false,
 };
 
 const BY_TOOL = DOUBT.tool | DOUBT.anybodys;
 const PAGE_BYTES = 30_000;
 
 /** Whether a web port carries raw data without HTTP or TLS: an archive, or any data that gets no response. */
-const isBare = ({ doubts, clues, isWeb, downBytes }: Load): boolean =>
+const isBare = ({ doubts, clues, isWeb, isAnswered }: Load): boolean =>
   isWeb &&
-  ((doubts & DOUBT.archive) !== 0 || downBytes === 0) &&
+  ((doubts & DOUBT.archive) !== 0 || isAnswered !== true) &&
   (clues & (CLUE.unheard | CLUE.hello | CLUE.asks)) === CLUE.unheard;
 
 /** Crash reporters also upload archives, but do not claim to be browsers. */
@@ -200,6 +203,7 @@ export const carryOff = (
   load.isShare ||= SHARES.has(toPort);
   load.isWeb ||= WEB.has(toPort);
   load.isBlind ||= isBlind;
+  load.isAnswered ||= load.downBytes > 0;
   if (upBytes >= ODD_WAY_TIMES_MORE * downBytes || (doubts & DOUBT.delivers) !== 0)
     favourAt(loads, key);
   if (!isMuch(load)) return undefined;

@@ -149,6 +149,13 @@ test('what goes to a port of the web in no protocol is an archive, or gets no an
   expect(accusedOf({ ...load, clues: CLUE.unheard, doubts: archive, port: 21 })).toEqual([]);
 });
 
+test('an upload that was answered at its start is still answered in its second hour', () => {
+  const first = { ...load, clues: CLUE.unheard, doubts: unnamed };
+  const next = { ...first, atS: 4_000, down: 0 };
+  expect(accusedOf(first, { ...next, isLater: true })).toEqual([]);
+  expect(accusedOf(first, next)).toEqual(['data_exfil theftDoubts']);
+});
+
 test('archives are brought to a page of a site at which nobody has looked', () => {
   const bring = { ...load, port: 80, clues: REPORT, doubts: archive | pretends };
   expect(accusedOf(bring)).toEqual(['data_exfil theftDoubts']);
