@@ -267,12 +267,13 @@ const unreachedBy = (batch: Pending, row: number, { threat }: Vote): Decision['u
   return unreached === undefined ? [] : [{ engine: 'rules', ...unreached }];
 };
 
-const isOfSource = (batch: Pending, row: number, threat: Threat): boolean => {
+const soleEndOf = (batch: Pending, row: number, threat: Threat): Finding['about'] => {
   for (const verdict of batch.verdicts.values()) {
-    if (verdict?.findings.hasSources !== true) continue;
-    if (findingAt(verdict.findings, row, threat)?.isOfSource === true) return true;
+    if (verdict?.findings.hasOneEnded !== true) continue;
+    const about = findingAt(verdict.findings, row, threat)?.about;
+    if (about !== undefined) return about;
   }
-  return false;
+  return undefined;
 };
 
 /** `math` may have learned a flood that has lasted for minutes as normal. The other engines then vote without it. */
@@ -316,7 +317,7 @@ const decideSubject = (
     const ruled = ruledOn(batch, row, decided.threat);
     const severity = severityOf(config, decided.threat, ruled?.severity);
     const vectors = isDenial(decided.threat) ? vectorsOf(batch, row, subject, ruled) : [];
-    const about = subjectOf(decided.threat, subject, isOfSource(batch, row, decided.threat));
+    const about = subjectOf(decided.threat, subject, soleEndOf(batch, row, decided.threat));
     const ofOthers = recalledOfOthers(recall, keys, suspect, opinions.slice(heard.length));
     const { isRecorded } = batch;
     const sighting = { subject: about, vote: decided, severity, ofOthers, vectors, isRecorded };

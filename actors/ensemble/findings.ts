@@ -16,8 +16,8 @@ export type Finding = {
   readonly severity: number;
   /** Only from `rules`: the limit that came closest to being reached. */
   readonly unreached?: Reason;
-  /** The finding concerns only the source. The target is one of many, or a bystander. */
-  readonly isOfSource?: boolean;
+  /** The finding concerns only this end. The other is one of many, or a bystander. */
+  readonly about?: 'source' | 'target';
 };
 
 export type Findings = {
@@ -25,8 +25,8 @@ export type Findings = {
   readonly text: string;
   /** By subject, the offsets of its findings in `text`. The index is built on first use. */
   places: ReadonlyMap<number, readonly number[]> | undefined;
-  /** Whether any finding concerns only the source. */
-  readonly hasSources: boolean;
+  /** Whether any finding concerns only one end. */
+  readonly hasOneEnded: boolean;
   /** Set for a model, whose findings are computed on demand instead of being listed. */
   readonly judged: Judged | undefined;
 };
@@ -62,7 +62,7 @@ const findingOf = (text: string): Finding | undefined => {
     return undefined;
   }
   if (!isRecord(entry) || !Array.isArray(entry.reasons)) return undefined;
-  const { threat, ruleSet, severity } = entry;
+  const { threat, ruleSet, severity, about } = entry;
   if (typeof threat !== 'string' || !isThreat(threat)) return undefined;
   const [unreached] = reasonOf(entry.unreached);
   return {
@@ -71,7 +71,7 @@ const findingOf = (text: string): Finding | undefined => {
     ruleSet: typeof ruleSet === 'string' ? ruleSet : '',
     severity: typeof severity === 'number' ? severity : 0,
     ...(unreached !== undefined && { unreached }),
-    ...(entry.about === 'source' && { isOfSource: true }),
+    ...((about === 'source' || about === 'target') && { about }),
   };
 };
 
@@ -91,7 +91,8 @@ const placesIn = (text: string): Map<number, number[]> => {
 
 export const findingsIn = (bytes: Uint8Array, judged?: Judged): Findings => {
   const text = fromUtf8(bytes) ?? '';
-  return { text, places: undefined, hasSources: text.includes('"about":"source"'), judged };
+  const hasOneEnded = text.includes('"about":"source"') || text.includes('"about":"target"');
+  return { text, places: undefined, hasOneEnded, judged };
 };
 
 const findingOfModel = (

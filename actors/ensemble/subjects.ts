@@ -192,10 +192,15 @@ const loginPortOf = (view: DataView, row: number): number => {
 
 /**
  * Narrows the subject to the threat: password guessing to the login port, and an ICMP tunnel to ICMP. A finding that concerns only the
- * source (`isOfSource`) names no target, so that no policy is made against one.
+ * source or only the target (`about`) does not name the other, so that no policy is made against it.
  */
-export const subjectOf = (threat: Threat, subject: Subject, isOfSource = false): Subject => {
-  if (isOfSource) return { ...subject, target: '', peer: subject.target, ports: [] };
+export const subjectOf = (
+  threat: Threat,
+  subject: Subject,
+  about?: 'source' | 'target',
+): Subject => {
+  if (about === 'source') return { ...subject, target: '', peer: subject.target, ports: [] };
+  if (about === 'target') return subjectOf(threat, { ...subject, source: '' });
   if (threat === 'malware_c2' && subject.hasSwollenEchoes === true) {
     return { ...subject, protocol: 'icmp', ports: [], proof: UNPROVEN };
   }

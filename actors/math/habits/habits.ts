@@ -78,8 +78,8 @@ export type Accusation = {
   readonly threat: Threat;
   /** The first reason has reached its limit. */
   readonly reasons: Reasons;
-  /** `source`: the other end of this flow is one of many, or a bystander. */
-  readonly about: 'source' | 'both';
+  /** Unless it is `both`, the other end is one of many, or a bystander. */
+  readonly about: 'source' | 'target' | 'both';
 };
 
 export type Habits = {

@@ -5,15 +5,20 @@
 
 import { WINDOW } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
-import { type Lru, peek } from '#proto/lru.ts';
-import { isPeerInternal } from '#proto/window.ts';
+import { type Lru, newLru, peek } from '#proto/lru.ts';
+import { isInternal, isPeerInternal } from '#proto/window.ts';
 import type { Contact } from '../habits/contact.ts';
 import { addRefusals, type Refusals } from './refusals.ts';
 
 /** The logins that one server rejected within an hour, and the external hosts that connected to that port. */
 type Besieged = Refusals & { readonly callers: Set<string>; sessions: number };
 
-export type Refused = Lru<string, Besieged>;
+export type Refused = {
+  readonly servers: Lru<string, Besieged>;
+  /** By port, when a login of an internal host was last rejected, s. */
+  readonly internalS: Map<number, number>;
+};
+export const newRefused = (): Refused => ({ servers: newLru(), internalS: new Map() });
 
 const HOUR_S = 3_600;
 export const HERD_LOGINS = 80;
@@ -23,7 +28,7 @@ const REFUSED_SHARE_MIN = 0.7;
 
 /** Records an external connection to a server that is rejecting logins. */
 export const callLogin = (refused: Refused, { source, target, toPort, endedS }: Contact): void => {
-  const besieged = peek(refused, target);
+  const besieged = peek(refused.servers, target);
   if (besieged === undefined || besieged.port !== toPort) return;
   if (endedS - besieged.sinceS > HOUR_S) return;
   besieged.sessions += 1;
@@ -31,6 +36,17 @@ export const callLogin = (refused: Refused, { source, target, toPort, endedS }: 
 };
 
 const { get } = WINDOW;
+
+/** Takes a client's window with rejected logins. */
+export const noteInternal = (
+  refused: Refused,
+  home: HomeNetworks,
+  view: DataView,
+  row: number,
+): void => {
+  if (!isInternal(view, row, home)) return;
+  refused.internalS.set(get.authPort(view, row), get.lastMs(view, row) / 1000);
+};
 
 export type Herd = { readonly logins: number; readonly callers: number };
 
@@ -44,7 +60,7 @@ export const besiege = (
 ): Herd | undefined => {
   if (get.datagramLogins(view, row) === 1) return undefined;
   const limits = { withinS: HOUR_S, hostsMax };
-  const besieged = addRefusals(refused, view, row, limits, (first) => ({
+  const besieged = addRefusals(refused.servers, view, row, limits, (first) => ({
     ...{ ...first, callers: new Set<string>(), sessions: 0 },
   }));
   if (besieged === undefined) return undefined;
@@ -52,6 +68,7 @@ export const besiege = (
   const callers = besieged.callers.size;
   if (logins < HERD_LOGINS || callers < HERD_MIN) return undefined;
   if (logins < REFUSED_SHARE_MIN * besieged.sessions) return undefined;
-  // If the busiest client is internal, it is left to the detectors that name a single source.
-  return isPeerInternal(view, row, home) ? undefined : { logins, callers };
+  // If the rejected logins may be those of the busiest, internal client, they are left to the detectors that name a single source.
+  const failsInside = (refused.internalS.get(besieged.port) ?? 0) >= besieged.sinceS;
+  return failsInside && isPeerInternal(view, row, home) ? undefined : { logins, callers };
 };

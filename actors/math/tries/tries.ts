@@ -28,7 +28,15 @@ import {
 } from './domain.ts';
 import { type InVain, newInVain, PORTS_IN_VAIN, tryPort } from './in-vain.ts';
 import { LOOKED_AT, type Looks, look, newLooks } from './looks.ts';
-import { besiege, callLogin, HERD_LOGINS, HERD_MIN, type Refused } from './refused.ts';
+import {
+  besiege,
+  callLogin,
+  HERD_LOGINS,
+  HERD_MIN,
+  newRefused,
+  noteInternal,
+  type Refused,
+} from './refused.ts';
 import { judgeSurge, noteExternalVisit, type Surges } from './surges.ts';
 
 export type Tries = {
@@ -46,7 +54,7 @@ export type Tries = {
 export const newTries = ({ habitHostsMax, habitPairsMax }: MathConfig): Tries => ({
   alike: newAlike(habitPairsMax),
   inVain: newInVain(habitPairsMax),
-  refused: newLru(),
+  refused: newRefused(),
   census: newCensus(habitHostsMax),
   looks: newLooks(habitPairsMax),
   domain: newDomain(),
@@ -162,15 +170,17 @@ const judgeLogins = (
 ): Judged | undefined => {
   if (WINDOW.get.authSessions(view, row) === 0) return undefined;
   if (windowSide(view, row) === 'source') {
+    noteInternal(tries.refused, home.named, view, row);
     const logins = persist(tries.colleagues, view, row, hostsMax);
     if (logins === undefined) return undefined;
     return accused('brute_force', 'both', reason('persistentLogins', logins, PERSISTENT_LOGINS));
   }
   const herd = besiege(tries.refused, home.named, view, row, hostsMax);
   if (herd === undefined) return undefined;
+  // The server's busiest client may be a legitimate one. A guesser that stands out is flagged in its own windows.
   return accused(
     'brute_force',
-    'both',
+    'target',
     reason('herdLogins', herd.logins, HERD_LOGINS),
     reason('herdMembers', herd.callers, HERD_MIN),
   );

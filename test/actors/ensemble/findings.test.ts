@@ -15,9 +15,9 @@ test('each finding is read by its subject and threat, whatever its reasons say',
     { subject: 1, threat: 'ddos', reasons, unreached: reasons[0] },
   ];
   const findings = findingsIn(utf8(JSON.stringify(list)));
-  expect(findings.hasSources).toBe(true);
+  expect(findings.hasOneEnded).toBe(true);
   expect(findingAt(findings, 12, 'ddos')).toMatchObject({ reasons, severity: 0 });
-  expect(findingAt(findings, 12, 'port_scan')).toMatchObject({ reasons, isOfSource: true });
+  expect(findingAt(findings, 12, 'port_scan')).toMatchObject({ reasons, about: 'source' });
   expect(findingAt(findings, 3, 'dos')).toMatchObject({ reasons: misleading, severity: 4 });
   expect(findingAt(findings, 1, 'ddos')).toMatchObject({ unreached: reasons[0] });
   expect(findingAt(findings, 1, 'dos')).toBeUndefined();
