@@ -27,6 +27,11 @@ const QUIET_SERVICE = `require('node:net').createServer((socket) => {
   socket.on('data', (data) => console.log(String(data)));
 }).listen(${QUIET_PORT}, () => console.log('listening'))`;
 
+/** Keeps the web service out of connection tracking, as busy servers do. */
+const UNTRACKING = `table ip untracking {
+  chain in { type filter hook prerouting priority raw; tcp dport ${WEB_PORT} notrack; }
+  chain out { type filter hook output priority raw; tcp sport ${WEB_PORT} notrack; }; }`;
+
 const startIn = ({ name }: Namespace, ...command: readonly string[]) => {
   const child = spawn('ip', ['netns', 'exec', name, ...command]);
   onTestFinished(() => void child.kill());
@@ -145,6 +150,34 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
       expect(resets()).toBe(0);
       await acks(VICTIM[4], CLOSED_PORT);
       await vi.waitUntil(() => resets() > 0, PATIENCE_MS);
+    });
+
+    test('a client of an untracked port passes the limit once it has been served, and a forged sender does not', async () => {
+      const { victim } = scene.world;
+      await backend.clear();
+      victim.exec('nft', UNTRACKING);
+      onTestFinished(() => void victim.exec('nft', 'delete table ip untracking'));
+      // The agent would otherwise put back the clients of earlier tests.
+      const own = backendIn(victim);
+      const target = { ips: [VICTIM[4]], protocols: ['tcp'], direction: 'ingress' as const };
+      const criteria = { attempts_per_window: 10, window_s: 3600 };
+      await own.restore([entryOf({ action: 'rate_limit', target, criteria })], Date.now());
+      const from = [attackers(4, 4)];
+      const served = await scene.clients.ask<Served>({ op: 'web', from, to: VICTIM[4], count: 1 });
+      expect(served.share).toBe(1);
+      await scene.clients.ask({ op: 'web', from, to: VICTIM[4], count: 5 });
+      expect(await own.inspect(Date.now())).toMatchObject({
+        value: { packets: { rate_limit: 0 } },
+      });
+      for (const kind of ['syn', 'ack'] as const) {
+        const forgery = { kind, port: WEB_PORT, perS: 500 };
+        await scene.attacker.ask({ op: 'forge', ...forgery, to: VICTIM[4], ms: 50 });
+      }
+      const known =
+        name === 'nftables'
+          ? victim.exec('nft', 'list set inet cybermesh clients4')
+          : victim.exec('ipset', 'list', 'cybermesh_clients4');
+      expect(known.match(/(?:\d+\.){3}\d+/g)).toEqual(from);
     });
 
     test('a limit does not seem idle under a flood of ACKs, which end at the proxy', async () => {

@@ -68,6 +68,12 @@ export const rememberScript = (clients: readonly Element[], atMs: number): strin
     })
     .join('\n');
 
+const learn = (family: Family, side: 'src' | 'dst'): string =>
+  `-j SET --add-set ${clientsOf(family)} ${side} --exist --timeout ${REMEMBERED_S}`;
+
 export const learningRule = (family: Family): string =>
-  `-p tcp -m conntrack --ctstate ESTABLISHED --ctstatus ASSURED ` +
-  `-j SET --add-set ${clientsOf(family)} src --exist --timeout ${REMEMBERED_S}`;
+  `-p tcp -m conntrack --ctstate ESTABLISHED --ctstatus ASSURED ${learn(family, 'src')}`;
+
+/** An untracked connection is never assured, but the host sends data only after a complete handshake. */
+export const untrackedLearningRule = (family: Family): string =>
+  `-p tcp --tcp-flags SYN,RST,PSH,ACK PSH,ACK ${learn(family, 'dst')}`;

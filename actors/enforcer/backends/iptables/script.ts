@@ -13,6 +13,7 @@ import {
   strangersOf,
   talkerRule,
   unlessExempt,
+  untrackedLearningRule,
 } from './clients.ts';
 import { idleS, type Meter, meterOf } from './set-scripts.ts';
 import { proxyRules } from './syn-proxy.ts';
@@ -171,6 +172,7 @@ const hookRules = (
   }
   const jump = `${chain} -j ${CHAIN}-${inward ? 'IN' : 'OUT'}`;
   rules.push(jump, ...(inward ? [learning] : []), ...established);
+  if (!inward) rules.push(`${chain} ${untrackedLearningRule(family)}`);
   if (inward && proxyOptions !== undefined) rules.push(`${chain} -p tcp -j ${CHAIN}-PROXY`);
   rules.push(...(inward ? passes : []), `${jump}-LIMIT`);
   return rules;

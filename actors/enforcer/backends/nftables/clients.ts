@@ -71,6 +71,15 @@ export const LEARNING: readonly string[] = FAMILIES.map((family) => {
   return `${isConnected} update @${clientsOf(family)} { ${source} }`;
 });
 
+/**
+ * An untracked connection is never assured, but the host sends data only after a complete handshake. A bare ACK would prove nothing,
+ * because the host also sends one in answer to forged packets.
+ */
+export const LEARNING_UNTRACKED: readonly string[] = FAMILIES.map((family) => {
+  const isData = 'tcp flags & (syn | rst | psh | ack) == psh | ack';
+  return `${isData} update @${clientsOf(family)} { ${addressField(family, 'daddr')} }`;
+});
+
 /** These rules come after the limits, because metered packets do not show which senders were active before an attack. */
 export const NOTING_TALKERS: readonly string[] = FAMILIES.map((family) => {
   const source = addressField(family, 'saddr');

@@ -10,6 +10,7 @@ import {
   countingChains,
   endingOf,
   LEARNING,
+  LEARNING_UNTRACKED,
   NOTING_TALKERS,
   rememberClients,
 } from './clients.ts';
@@ -91,6 +92,7 @@ const hookRules = (
   rules.push(...jumps(BLOCKING));
   if (hook !== 'output') rules.push(...LEARNING);
   rules.push(...ESTABLISHED);
+  if (hook === 'output') rules.push(...LEARNING_UNTRACKED);
   if (hook === 'input' && isProxied) rules.push(`jump ${PROXY_CHAIN}`);
   rules.push(...jumps(LIMITING));
   return rules.map((rule) => `add rule ${chain} ${rule}`);
