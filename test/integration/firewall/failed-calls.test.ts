@@ -141,6 +141,19 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     },
   );
 
+  test('without the set types of the SYN proxy the agent says so from its start, and a limit on TCP is enforced', async () => {
+    const { backend, limits, shown } = flooded('iptables');
+    lacking('ipset', 'hash:ip,port,ip');
+    await backend.restore([], now());
+    expect.soft(backend.limitations()).toEqual([expect.stringContaining('hash:ip,port,ip')]);
+    expect(await backend.change(limits, [], now())).toMatchObject([{ ok: true }]);
+    expect(shown()).not.toMatch(/SYNPROXY|cybermesh_trial/);
+    vi.unstubAllEnvs();
+    await reconcile(backend, limits, now);
+    expect(shown()).toContain('SYNPROXY');
+    expect(backend.limitations()).toEqual([]);
+  });
+
   test('the cause of a refusal is reported when iptables puts it below its version', async () => {
     const { backend } = flooded('iptables');
     const said = 'iptables-restore v1.8.9 (nf_tables): \\nline 3: RULE_APPEND failed\\n';

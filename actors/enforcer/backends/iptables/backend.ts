@@ -37,7 +37,7 @@ import {
   meterNames,
   presenceScript,
 } from './set-scripts.ts';
-import { proxyTrial } from './syn-proxy.ts';
+import { ackSetsOf, ackSetsTrial, createAckSets, NO_ACK_SETS, proxyTrial } from './syn-proxy.ts';
 import { isUnlisted, UNLISTED, UNPARSED, unlistedRules } from './unlisted.ts';
 
 type Tables = { readonly family: Family; readonly save: Program; readonly restore: Program };
@@ -50,6 +50,8 @@ type Tools = {
   hasUnlisted: boolean;
   /** Undefined until the kernel has been asked for its SYN proxy. */
   proxy: ProxyOptions | 'missing' | undefined;
+  /** Whether the last probe of the SYN proxy failed for the sets that it needs. */
+  lacksAckSets: boolean;
   /** Whether the table `security` held rules of ours when it was read last. */
   hasLate: boolean;
 };
@@ -86,6 +88,7 @@ const toolsOf = ({ netns, timeoutMs }: FirewallOptions): Tools => {
     lacksIpv6: false,
     hasUnlisted: false,
     proxy: undefined,
+    lacksAckSets: false,
     hasLate: false,
   };
 };
@@ -221,12 +224,15 @@ const trySet = async (tools: Tools, set: SetSpec): Promise<Result<void, Fault>> 
 };
 
 const tryProxy = async (tools: Tools, options: ProxyOptions): Promise<Result<void, Fault>> => {
+  tools.lacksAckSets = false;
   for (const { family, restore } of tools.families) {
     if (family === 6 && tools.lacksIpv6) continue;
     const tried = await restore(RESTORE, trialScript('security', proxyTrial(family, options)));
     if (!tried.ok) return tried;
   }
-  return ok(undefined);
+  const made = await ipset(tools, ackSetsTrial(TRIAL_SET));
+  tools.lacksAckSets = !made.ok;
+  return made;
 };
 
 /** The options of the SYN proxy; undefined where the kernel has none. A failed probe is repeated, because its cause may pass. */
@@ -260,6 +266,9 @@ const replace = async (
   }
   const specs = sets.map(({ set }) => set);
   const how = { ...options, proxyOptions: await proxyOf(tools, options) };
+  const ackSets = how.proxyOptions === undefined ? [] : specs.flatMap(createAckSets);
+  const made = await ipset(tools, ackSets.join('\n'));
+  if (!made.ok) return made;
   const loaded = await load(
     tools,
     rules.value,
@@ -272,6 +281,7 @@ const replace = async (
   const wanted = new Set([
     ...specs.map((one) => one.name),
     ...meterNames(specs),
+    ...specs.flatMap(ackSetsOf),
     ...clientSetNames,
   ]);
   return ipset(tools, destroyScript(names.value.filter((name) => !wanted.has(name))));
@@ -330,7 +340,7 @@ export const iptablesBackend = (options: FirewallOptions): Backend => {
       limitations: () => [
         ...(tools.lacksIpv6 ? [NO_IPV6] : []),
         ...(tools.hasUnlisted ? [UNLISTED] : []),
-        ...(tools.proxy === 'missing' ? [NO_PROXY] : []),
+        ...(tools.proxy === 'missing' ? [tools.lacksAckSets ? NO_ACK_SETS : NO_PROXY] : []),
       ],
       findsProxy: async () =>
         tools.proxy === 'missing' && (await proxyOf(tools, options)) !== undefined,

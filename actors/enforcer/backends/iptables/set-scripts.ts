@@ -2,7 +2,6 @@
 import { ADDRESSES_MAX } from '../policy-effects.ts';
 import type { Element, SetChange, SetSpec } from '../set-elements.ts';
 import { createClientSets, inetOf } from './clients.ts';
-import { ackSetsOf, createAckSets } from './syn-proxy.ts';
 
 const ELEMENTS_MAX = 1_048_576;
 const MS_PER_S = 1000;
@@ -41,11 +40,8 @@ const metersOf = (set: SetSpec): readonly string[] => {
     : [meterOf(set, 'own')];
 };
 
-/** The sets that belong to the limits among `sets`. */
-export const meterNames = (sets: readonly SetSpec[]): readonly string[] => [
-  ...sets.flatMap(metersOf),
-  ...sets.flatMap(ackSetsOf),
-];
+/** The sets of the meters of the limits among `sets`. */
+export const meterNames = (sets: readonly SetSpec[]): readonly string[] => sets.flatMap(metersOf);
 
 /** Distinguishes the sets of limits, which the kernel fills, from the sets that hold the targets of policies. */
 export const isMeter = (name: string): boolean => /_[aosv]$/.test(name);
@@ -65,7 +61,6 @@ export const fillScript = (sets: readonly SetChange[], atMs: number): string =>
       const aside = shadow(set.name);
       return [
         ...createMeters(set),
-        ...createAckSets(set),
         create(set.name, set),
         create(aside, set),
         `flush ${aside}`,

@@ -35,6 +35,19 @@ const isProxied = ({ direction, effect, shape }: SetSpec): boolean =>
  */
 const sendersOf = ({ name }: SetSpec): string => `${name}_a`;
 const servicesOf = ({ name }: SetSpec): string => `${name}_s`;
+const SENDERS_TYPE = 'hash:ip,port';
+const SERVICES_TYPE = 'hash:ip,port,ip';
+
+export const NO_ACK_SETS = `the SYN proxy is not used, because ipset cannot create sets of the types ${SENDERS_TYPE} and ${SERVICES_TYPE}: under a flood of forged connection requests new clients may have to try again`;
+
+/** A script for ipset that works only if the kernel has both types. Each is a kernel module of its own. */
+export const ackSetsTrial = (name: string): string =>
+  [
+    [`${name}_a`, SENDERS_TYPE],
+    [`${name}_s`, SERVICES_TYPE],
+  ]
+    .map(([set, type]) => `create ${set} ${type} -exist\ndestroy ${set}`)
+    .join('\n');
 
 export const ackSetsOf = (set: SetSpec): readonly string[] =>
   isProxied(set) ? [sendersOf(set), servicesOf(set)] : [];
@@ -42,7 +55,7 @@ export const ackSetsOf = (set: SetSpec): readonly string[] =>
 export const createAckSets = (set: SetSpec): readonly string[] =>
   ackSetsOf(set).map(
     (name) =>
-      `create ${name} ${name === sendersOf(set) ? 'hash:ip,port' : 'hash:ip,port,ip'} ` +
+      `create ${name} ${name === sendersOf(set) ? SENDERS_TYPE : SERVICES_TYPE} ` +
       `family ${inetOf(set.family)} timeout ${ACK_MEMORY_S} maxelem ${ADDRESSES_MAX} -exist`,
   );
 
