@@ -9,6 +9,7 @@ import { derivePolicy } from '#proto/policy-derivation.ts';
 import { bring, entryOf } from '#test/integration/firewall/backends.ts';
 import { attackers, VICTIM } from '#test/kit/machine/namespaces.ts';
 import { DNS_PORT, GAME_PORT, LOGIN_PORT, type Served, TUNNEL_PORT, WEB_PORT } from './commands.ts';
+import type { Forgery } from './forged-packets.ts';
 import type { HarmScene } from './scene.ts';
 
 const HOST = VICTIM[4];
@@ -28,7 +29,7 @@ export type Row = {
 };
 
 const forged =
-  (kind: 'syn' | 'answers' | 'datagrams' | 'pings', port = 0) =>
+  (kind: Forgery['kind'], port = 0) =>
   ({ attacker }: HarmScene, perS: number) =>
     attacker.ask({ op: 'forge', kind, port, perS, to: HOST, ms: ATTACK_MS });
 
@@ -65,6 +66,13 @@ export const ROWS: readonly Row[] = [
     isForged: true,
     anomaly: { ...FORGED, protocol: 'tcp', dst_ports: [WEB_PORT] },
     attack: forged('syn', WEB_PORT),
+    benign: web,
+  },
+  {
+    name: 'forged ACK flood',
+    isForged: true,
+    anomaly: { ...FORGED, protocol: 'tcp', dst_ports: [WEB_PORT] },
+    attack: forged('ack', WEB_PORT),
     benign: web,
   },
   {
