@@ -7,6 +7,7 @@ import type { FirewallRule } from './firewall-rules.ts';
 import type { ClientMemory, Observed } from './policy-effects.ts';
 import type { Trials } from './refused-sets.ts';
 import type { Contents, Element, Layout, SetChange } from './set-elements.ts';
+import type { Tracking } from './tracking-gaps.ts';
 
 export type FirewallOptions = {
   readonly failsafe: readonly FailsafePorts[];
@@ -25,6 +26,7 @@ export type Listing = {
   readonly sets: ReadonlyMap<string, Contents>;
   readonly observed: Observed;
   readonly packets: Inspection['packets'];
+  readonly tracking?: Tracking;
   /** Everything except elements and counters. Two listings with the same text enforce the same. */
   readonly structure: string;
   /** Foreign rules precede ours, and may accept packets that ours would drop. */

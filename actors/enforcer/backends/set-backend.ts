@@ -35,6 +35,7 @@ import {
   type Element,
   type SetChange,
 } from './set-elements.ts';
+import { NO_TRACKING, type Tracking, trackingGaps } from './tracking-gaps.ts';
 
 type Site = {
   readonly driver: Driver;
@@ -64,6 +65,8 @@ type Site = {
   writingMs: number;
   /** The firewall refused to store the regular senders that the last inspection found. */
   isForgetful: boolean;
+  /** What the last inspection found. */
+  tracking?: Tracking | undefined;
   writeFault?: Fault | undefined;
 };
 
@@ -283,6 +286,7 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
   const listing = await site.driver.read(atMs);
   if (!listing.ok) return listing;
   const found = listing.value;
+  site.tracking = found?.tracking;
   if (found === undefined) site.effects.interrupt();
   else {
     site.packets = found.packets;
@@ -341,7 +345,11 @@ export const setBackend = (
     },
     writeFault: () => site.writeFault,
     inspect: (atMs) => census(site, atMs),
-    limitations: () => [...driver.limitations(), ...(site.isForgetful ? [FORGETFUL] : [])],
+    limitations: () => [
+      ...driver.limitations(),
+      ...(site.isForgetful ? [FORGETFUL] : []),
+      ...trackingGaps(site.tracking ?? NO_TRACKING, site.wanted.sets()),
+    ],
     clear: async () => {
       const seen = await read(site, now());
       site.effects.interrupt();

@@ -17,6 +17,7 @@ import { type Program, program } from '../program.ts';
 import { NO_PROXY, type ProxyOptions, probeProxy } from '../proxy-options.ts';
 import { setBackend } from '../set-backend.ts';
 import type { Contents, SetChange, SetSpec } from '../set-elements.ts';
+import { NO_TRACKING, TRACKING_COUNTS } from '../tracking-gaps.ts';
 import { clientSetNames, rememberScript } from './clients.ts';
 import { ipsetLayout, refuses, SET_PREFIX } from './layout.ts';
 import { parseObserved, parseRules, parseSets, type Rules } from './listing.ts';
@@ -185,7 +186,17 @@ const read = async (
   const packets = totalOf(tally, standing);
   const observed = parseObserved(saved.value, atMs);
   const structure = structureOf(rules.value);
-  return ok({ sets, packets, observed, structure, isOvertaken: isOvertaken(rules.value) });
+  const tracking = { ...NO_TRACKING };
+  for (const one of standing)
+    for (const sign of TRACKING_COUNTS) tracking[sign] += one.tracking[sign];
+  return ok({
+    sets,
+    packets,
+    tracking,
+    observed,
+    structure,
+    isOvertaken: isOvertaken(rules.value),
+  });
 };
 
 const setNames = async (tools: Tools): Promise<Result<readonly string[], Fault>> => {

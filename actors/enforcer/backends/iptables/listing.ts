@@ -3,9 +3,10 @@ import { formatIp, parseIp } from '#proto/ip.ts';
 import { NO_PACKETS, type PacketCount } from '../backend.ts';
 import type { Observed } from '../policy-effects.ts';
 import type { Contents } from '../set-elements.ts';
+import { NO_TRACKING, type Tracking } from '../tracking-gaps.ts';
 import { clientsOf, FAMILIES, hitsOf, strangersOf, talkersOf } from './clients.ts';
 import { SET_PREFIX } from './layout.ts';
-import { CHAIN, HOOKS } from './script.ts';
+import { CHAIN, HOOKS, UNTRACKED_DROPS } from './script.ts';
 
 const MS_PER_S = 1000;
 const HALF_SECOND_MS = 500;
@@ -65,6 +66,7 @@ export type Rules = {
   /** A foreign rule precedes one of our jumps, and may accept a packet that we would drop. */
   readonly isOvertaken: boolean;
   readonly packets: Record<PacketCount, number>;
+  readonly tracking: Tracking;
 };
 
 const COUNTED: readonly (readonly [string, PacketCount])[] = [
@@ -74,11 +76,18 @@ const COUNTED: readonly (readonly [string, PacketCount])[] = [
   [`-A ${CHAIN}-DO-LIMIT `, 'rate_limit'],
 ];
 
+const TRACKING_RULES: readonly (readonly [RegExp, keyof Tracking])[] = [
+  [new RegExp(`^${UNTRACKED_DROPS}$`), 'untracked_drops'],
+  [new RegExp(`^-A ${CHAIN}-FORWARD -j ${CHAIN}-IN-LIMIT$`), 'forwarded_new'],
+  [new RegExp(`^-A ${CHAIN}-FORWARD .*--ctstate .* -j RETURN$`), 'forwarded_known'],
+];
+
 export const parseRules = (text: string): Rules => {
   const chains: string[] = [];
   const jumps: string[] = [];
   const lines: string[] = [];
   const packets = { ...NO_PACKETS };
+  const tracking = { ...NO_TRACKING };
   const begun = new Set<string>();
   let isOvertaken = false;
   for (const line of text.split('\n')) {
@@ -94,6 +103,8 @@ export const parseRules = (text: string): Rules => {
     const isEnd = / -j (?:DROP|REJECT|RETURN)/.test(rule);
     const counted = isEnd ? COUNTED.find(([start]) => rule.startsWith(start))?.[1] : undefined;
     if (counted !== undefined) packets[counted] += Number(count);
+    for (const [pattern, sign] of TRACKING_RULES)
+      if (pattern.test(rule)) tracking[sign] += Number(count);
   }
-  return { chains, jumps, structure: lines.join('\n'), isOvertaken, packets };
+  return { chains, jumps, structure: lines.join('\n'), isOvertaken, packets, tracking };
 };

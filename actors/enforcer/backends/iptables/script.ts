@@ -188,7 +188,11 @@ const rejectRules = (family: Family, sets: readonly SetSpec[]): readonly string[
   ];
 };
 
+/** This rule has no target. It only counts. */
+export const UNTRACKED_DROPS = `-A ${CHAIN}-DO-IN-LIMIT -m conntrack --ctstate UNTRACKED`;
+
 const endings = (family: Family, sets: readonly SetSpec[]): readonly string[] => [
+  UNTRACKED_DROPS,
   ...STOPPING.flatMap((stage) => [
     `-A ${CHAIN}-DO-IN-${stage} ${countFor(hitsOf(family), 'src', isClient(family))}`,
     `-A ${CHAIN}-DO-IN-${stage} -j ${CHAIN}-DO-${stage}`,

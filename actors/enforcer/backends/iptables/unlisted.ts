@@ -5,6 +5,7 @@
 import { err, ok, type Result } from '#proto/result.ts';
 import { type Fault, NO_PACKETS } from '../backend.ts';
 import type { Program } from '../program.ts';
+import { NO_TRACKING } from '../tracking-gaps.ts';
 import type { Rules } from './listing.ts';
 import { CHAIN, CHAINS, HOOKS } from './script.ts';
 
@@ -64,5 +65,6 @@ export const unlistedRules = async (restore: Restore): Promise<Result<Rules, Fau
     structure: found.join('\n'),
     isOvertaken: false,
     packets: NO_PACKETS,
+    tracking: NO_TRACKING,
   });
 };

@@ -8,6 +8,7 @@ import { NO_PACKETS, PACKET_COUNTS } from '../backend.ts';
 import type { Listing } from '../driver.ts';
 import { NOTHING_OBSERVED } from '../policy-effects.ts';
 import type { Contents } from '../set-elements.ts';
+import { NO_TRACKING, TRACKING_COUNTS } from '../tracking-gaps.ts';
 import { clientsOf, hitsOf, strangersOf, talkersOf, translatedOf } from './clients.ts';
 import { counterOf } from './script.ts';
 import { FAMILIES, TABLE } from './table.ts';
@@ -113,6 +114,7 @@ const merged = <T>(...maps: readonly ReadonlyMap<string, T>[]): Map<string, T> =
 export const parseListing = (text: string, atMs: number): Listing => {
   const sets = new Map<string, Contents>();
   const packets = { ...NO_PACKETS };
+  const tracking = { ...NO_TRACKING };
   let observed = NOTHING_OBSERVED;
   const objects: string[] = [];
   const rules: string[] = [];
@@ -140,11 +142,13 @@ export const parseListing = (text: string, atMs: number): Listing => {
       if (kind === 'counter') {
         const action = PACKET_COUNTS.find((one) => counterOf(one) === rest.name);
         if (action !== undefined) packets[action] = z.number().parse(count);
+        const sign = TRACKING_COUNTS.find((one) => one === rest.name);
+        if (sign !== undefined) tracking[sign] = z.number().parse(count);
       }
       if (kind === 'set') readSet(rest.name ?? '', elem);
       (kind === 'rule' ? rules : objects).push(JSON.stringify([kind, rest]));
     }
   }
   // The order of rules matters, that of sets and chains does not.
-  return { sets, packets, observed, structure: [...objects.sort(), ...rules].join('\n') };
+  return { sets, packets, tracking, observed, structure: [...objects.sort(), ...rules].join('\n') };
 };

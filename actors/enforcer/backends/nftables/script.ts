@@ -4,6 +4,7 @@ import { type Inspection, NO_PACKETS, PACKET_COUNTS } from '../backend.ts';
 import type { Direction } from '../firewall-rules.ts';
 import type { ProxyOptions } from '../proxy-options.ts';
 import { type Contents, exemptSetOf, type SetChange, type SetSpec } from '../set-elements.ts';
+import { TRACKING_COUNTS } from '../tracking-gaps.ts';
 import {
   COUNTING_HITS,
   clientSets,
@@ -91,7 +92,9 @@ const hookRules = (
     stages.flatMap((stage) => directions.map((one) => `jump ${one}_${stage}`));
   rules.push(...jumps(BLOCKING));
   if (hook !== 'output') rules.push(...LEARNING);
+  if (hook === 'forward') rules.push('ct state established,related counter name forwarded_known');
   rules.push(...ESTABLISHED);
+  if (hook === 'forward') rules.push('counter name forwarded_new');
   if (hook === 'output') rules.push(...LEARNING_UNTRACKED);
   if (hook === 'input' && isProxied) rules.push(`jump ${PROXY_CHAIN}`);
   rules.push(...jumps(LIMITING));
@@ -119,6 +122,7 @@ const skeleton = ({ failsafe, packets, proxyOptions }: TableParts): string[] => 
     ...PACKET_COUNTS.map(
       (name) => `add counter ${OURS} ${counterOf(name)} { packets ${packets[name]} bytes 0; }`,
     ),
+    ...TRACKING_COUNTS.map((name) => `add counter ${OURS} ${name}`),
     ...clientSets(),
     ...countingChains(),
     ...(proxyOptions === undefined ? [] : proxyChains()),
@@ -130,6 +134,7 @@ const skeleton = ({ failsafe, packets, proxyOptions }: TableParts): string[] => 
         (rule) => `add rule ${OURS} do_in_${stage} ${rule}`,
       ),
     ]),
+    `insert rule ${OURS} do_in_limit ct state untracked counter name untracked_drops`,
     `add rule ${OURS} do_drop counter name dropped drop`,
     `add rule ${OURS} do_limit counter name limited drop`,
     `add rule ${OURS} do_reject counter name rejected`,
