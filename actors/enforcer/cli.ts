@@ -2,7 +2,14 @@
 import { denialOf, isThere } from '#native/access.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments, readDuration } from '#runtime/cli/arguments.ts';
-import { type CliIo, type Command, EXIT, type Prepared, refuse } from '#runtime/cli/command.ts';
+import {
+  type CliIo,
+  type Command,
+  EXIT,
+  narrating,
+  type Prepared,
+  refuse,
+} from '#runtime/cli/command.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
 import { type ActorView, actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { backendOf } from './backends/choice.ts';
@@ -25,6 +32,7 @@ const PANIC_MS_MIN = 1000;
 const PANIC_MS_MAX = 86_400_000;
 const NOT_CLEARED =
   'rules may still be in force: a running agent keeps trying to remove them; without one, repeat this command';
+const UNREACHED = { panic: null, reached: false } as const;
 
 const configOf = (actor: ActorView): EnforcerConfig => config.parse(actor.config);
 
@@ -43,9 +51,9 @@ export const prepare = async (topology: TopologyView): Promise<Result<Prepared, 
   return ok({});
 };
 
-/** Removes our rules for every agent of the topology. Returns true if all of them were removed. */
-const clearAll = async (topology: TopologyView, io: CliIo): Promise<boolean> => {
-  let done = true;
+/** Removes our rules for every agent of the topology. Returns the first error, or undefined if all were removed. */
+const clearAll = async (topology: TopologyView, io: CliIo): Promise<string | undefined> => {
+  let first: string | undefined;
   for (const actor of actorsOf(topology, 'enforcer')) {
     const settings = configOf(actor);
     if (settings.backend === 'noop') {
@@ -60,28 +68,28 @@ const clearAll = async (topology: TopologyView, io: CliIo): Promise<boolean> => 
     if (error === undefined)
       io.out(`${actor.path}: nothing of ours is in force (${settings.backend})`);
     else {
-      io.err(`${actor.path}: ${error.code}: ${error.reason}`);
-      done = false;
+      const text = `${actor.path}: ${error.code}: ${error.reason}`;
+      io.err(text);
+      first ??= text;
     }
   }
-  return done;
+  return first;
 };
 
 const tellUnsaid = (io: CliIo, unsaid: string): void => {
   if (unsaid !== '') io.err(`it could not be recorded who did this: ${unsaid}`);
 };
 
-/** Returns whether the brake was saved. The caller removes the rules either way, but without the brake an agent restores them. */
-const pull = (io: CliIo, dataDir: string, order: BrakeFile): boolean => {
+/** Returns the error if the brake was not saved. The caller removes the rules either way, but without the brake an agent restores them. */
+const pull = (io: CliIo, dataDir: string, order: BrakeFile): string | undefined => {
   try {
     tellUnsaid(io, engageBrake(dataDir, order));
-    return true;
+    return undefined;
   } catch (fault) {
     const why = denialOf(fault) ?? (fault as Error).message;
-    io.err(
-      `the brake could not be saved: stop the agents, or they enforce again within seconds (${why})`,
-    );
-    return false;
+    const error = `the brake could not be saved: stop the agents, or they enforce again within seconds (${why})`;
+    io.err(error);
+    return error;
   }
 };
 
@@ -96,9 +104,64 @@ const warnOfKillSwitch = (io: CliIo, topology: TopologyView): boolean => {
   return stopped.length > 0;
 };
 
+/** The document of `panic -o json`, without its `ok`. */
+type BrakeOutcome = {
+  /** The brake that is engaged now, as `decisions list` shows it. */
+  readonly panic: BrakeFile | null;
+  /** Whether agents of a running node follow the command. */
+  readonly reached: boolean;
+  readonly error?: string;
+};
+
+type BrakeOrder = { readonly lastsMs: number; readonly reason: string };
+
+const release = async (io: CliIo, topology: TopologyView): Promise<BrakeOutcome> => {
+  tellUnsaid(io, releaseBrake(topology.node.dataDir, operatorName(), Date.now()));
+  if (warnOfNoAgent(io, topology) || warnOfKillSwitch(io, topology)) return UNREACHED;
+  io.out('enforcing again; a running agent restores what is committed within seconds');
+  return { panic: null, reached: await tellReach(io, topology, false) };
+};
+
+const engage = async (
+  io: CliIo,
+  topology: TopologyView,
+  { lastsMs, reason }: BrakeOrder,
+): Promise<BrakeOutcome> => {
+  const { dataDir } = topology.node;
+  const atMs = Date.now();
+  const order = { atMs, untilMs: atMs + lastsMs, by: operatorName(), reason };
+  const unsaved = pull(io, dataDir, order);
+  const uncleared = await clearAll(topology, io);
+  if (unsaved !== undefined) return { ...UNREACHED, error: unsaved };
+  const brake = readBrake(dataDir, atMs) ?? order;
+  if (warnOfNoAgent(io, topology)) return { panic: brake, reached: false };
+  const until = Number.isFinite(brake.untilMs)
+    ? `until ${new Date(brake.untilMs).toISOString()}`
+    : 'until somebody ends it with --end';
+  const audit = `audit: ${auditFile(dataDir)}`;
+  if (uncleared === undefined) io.out(`${until} nothing is enforced; ${audit}`);
+  else io.err(`the brake is pulled ${until}, but ${NOT_CLEARED}; ${audit}`);
+  const reached = await tellReach(io, topology, true);
+  return { panic: brake, reached, ...(uncleared !== undefined && { error: uncleared }) };
+};
+
+/** Engages the brake, or releases it if there is no order. */
+const useBrake = async (
+  io: CliIo,
+  topology: TopologyView,
+  order: BrakeOrder | undefined,
+): Promise<BrakeOutcome> => {
+  const { dataDir } = topology.node;
+  if (isThere(dataDir)) return order ? engage(io, topology, order) : release(io, topology);
+  const error = `there is no data folder ${dataDir}: this node has never run here`;
+  io.err(error);
+  io.err(OTHER_FOLDER);
+  return { ...UNREACHED, error };
+};
+
 const panic: Command = {
   summary: summaries.panic,
-  usage: `panic <topology.yaml> [--for 1h] [--reason text] [--end] [--data folder] [--node name] [--set path=value]
+  usage: `panic <topology.yaml> [--for 1h] [--reason text] [--end] [--data folder] [--node name] [--set path=value] [-o json]
 
 Removes the rules that the agents of this node have put into its firewall, and suspends enforcement for at most 24h.
 It works whether or not the node is running. Meanwhile policies are acknowledged as failed with the code panic.
@@ -125,35 +188,11 @@ Those that have not expired come into force when the brake ends.
     const lastsMs = lasts.value;
     const topology = await io.topology(positionals[0]!, options.set);
     if (topology === undefined) return EXIT.configuration;
-    const { dataDir } = topology.node;
-    if (!isThere(dataDir)) {
-      io.err(`there is no data folder ${dataDir}: this node has never run here`);
-      io.err(OTHER_FOLDER);
-      return EXIT.failure;
-    }
-    const atMs = Date.now();
-    if (options.end === true) {
-      tellUnsaid(io, releaseBrake(dataDir, operatorName(), atMs));
-      if (warnOfNoAgent(io, topology) || warnOfKillSwitch(io, topology)) return EXIT.ok;
-      io.out('enforcing again; a running agent restores what is committed within seconds');
-      await tellReach(io, topology, false);
-      return EXIT.ok;
-    }
-    const reason = options.reason ?? '';
-    const order = { atMs, untilMs: atMs + lastsMs, by: operatorName(), reason };
-    const isPulled = pull(io, dataDir, order);
-    const isCleared = await clearAll(topology, io);
-    if (!isPulled) return EXIT.failure;
-    if (warnOfNoAgent(io, topology)) return EXIT.ok;
-    const { untilMs } = readBrake(dataDir, atMs) ?? order;
-    const until = Number.isFinite(untilMs)
-      ? `until ${new Date(untilMs).toISOString()}`
-      : 'until somebody ends it with --end';
-    const audit = `audit: ${auditFile(dataDir)}`;
-    if (isCleared) io.out(`${until} nothing is enforced; ${audit}`);
-    else io.err(`the brake is pulled ${until}, but ${NOT_CLEARED}; ${audit}`);
-    await tellReach(io, topology, true);
-    return isCleared ? EXIT.ok : EXIT.failure;
+    const order = options.end === true ? undefined : { lastsMs, reason: options.reason ?? '' };
+    const outcome = await useBrake(narrating(io), topology, order);
+    const isDone = outcome.error === undefined;
+    if (io.json) io.out(JSON.stringify({ ok: isDone, ...outcome }));
+    return isDone ? EXIT.ok : EXIT.failure;
   },
 };
 

@@ -80,3 +80,6 @@ export const refuse = (io: CliIo, command: Command, fault: string): number => {
   io.err(`${fault}\nUsage: node runtime ${command.usage}`);
   return EXIT.usage;
 };
+
+/** For a command that tells of its progress in lines. With `-o json` they go to standard error, and its document stands alone. */
+export const narrating = (io: CliIo): CliIo => (io.json ? { ...io, out: io.err } : io);

@@ -43,12 +43,13 @@ const metrics = verb({
   ...NONE,
   name: 'metrics',
   summary: 'metrics in Prometheus text format',
-  usage: '[part]\n\nOnly lines that contain the part, e.g. metrics v1.replica.',
+  usage: '[part] [-o json]\n\nOnly lines that contain the part, e.g. metrics v1.replica.',
   optional: 1,
   run: async ({ node, io }, { positionals: [part = ''] }) => {
     const lines = (await node.metrics()).split('\n');
     const shown = part === '' ? lines : lines.filter((line) => line.includes(part));
-    io.out(shown.length === 0 ? `no metric contains ${part}` : shown.join('\n'));
+    if (io.json) io.out(JSON.stringify({ lines: shown }));
+    else io.out(shown.length === 0 ? `no metric contains ${part}` : shown.join('\n'));
     return EXIT.ok;
   },
 });

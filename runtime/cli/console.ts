@@ -62,7 +62,8 @@ const runVerb = async (session: Session, line: string): Promise<boolean> => {
   const [name = '', ...args] = wordsOf(line);
   const verb = findVerb(name);
   if (verb === undefined) return fail(unknownVerb(name));
-  const output = takeOutput(args);
+  // The format that the console was started with holds unless the line names another.
+  const output = takeOutput(session.io.json ? ['-o', 'json', ...args] : args);
   if (!output.ok) return fail(output.error);
   const { json, rest } = output.value;
   const io: CliIo = { ...session.io, json };

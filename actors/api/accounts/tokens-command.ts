@@ -6,7 +6,7 @@ import { summaries } from '../summaries.ts';
 import { changeAccounts, NAME, NAME_RULE, readAccounts, type Token } from './file.ts';
 import { ROLES } from './identity.ts';
 import { hashOf, isWithin, newToken } from './tokens.ts';
-import { fail, SET, TOPOLOGY, withAccounts } from './topology-accounts.ts';
+import { done, fail, SET, TOPOLOGY, withAccounts } from './topology-accounts.ts';
 import { isRole } from './users-command.ts';
 
 const list = (io: CliIo, file: string): number => {
@@ -53,8 +53,7 @@ const revoke = (io: CliIo, file: string, given: string): number => {
       throw new Error(`there is no token ${withoutSecrets(name)}`);
     return { ...now, tokens: left };
   });
-  io.out(`${name} is revoked`);
-  return EXIT.ok;
+  return done(io, name, 'is revoked');
 };
 
 /** Returns the paths that no route is at or below. A token would be refused there for all its life. */

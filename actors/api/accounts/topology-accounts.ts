@@ -8,6 +8,12 @@ import { accountsFile } from './file.ts';
 export const TOPOLOGY = 'config/local.yaml';
 export const SET = { set: { type: 'string', multiple: true } } as const;
 
+/** Reports a change to the user or token of that name. */
+export const done = (io: CliIo, name: string, what: string): number => {
+  io.out(io.json ? JSON.stringify({ ok: true, name }) : `${name} ${what}`);
+  return EXIT.ok;
+};
+
 export const fail = (io: CliIo, reason: string): number => {
   if (io.json) io.out(JSON.stringify({ ok: false, error: reason }));
   else io.err(`error: ${reason}`);

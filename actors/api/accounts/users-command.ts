@@ -6,7 +6,7 @@ import { type Accounts, changeAccounts, NAME, NAME_RULE, readAccounts, type User
 import { ROLES, type Role } from './identity.ts';
 import { keepPassword, readPassword } from './passwords.ts';
 import { readSecret } from './secret-input.ts';
-import { fail, SET, TOPOLOGY, withAccounts } from './topology-accounts.ts';
+import { done, fail, SET, TOPOLOGY, withAccounts } from './topology-accounts.ts';
 
 export const isRole = (word: string | undefined): word is Role =>
   (ROLES as readonly (string | undefined)[]).includes(word);
@@ -48,8 +48,7 @@ const add = async (io: CliIo, file: string, name: string, role: Role): Promise<n
   const password = await newPassword();
   const user = { name, role, madeAtMs: Date.now(), password };
   changeAccounts(file, (now) => ({ ...unused(now), users: [...now.users, user] }));
-  io.out(`${name} may log in as ${role}`);
-  return EXIT.ok;
+  return done(io, name, `may log in as ${role}`);
 };
 
 const remove = (io: CliIo, file: string, name: string): number => {
@@ -57,8 +56,7 @@ const remove = (io: CliIo, file: string, name: string): number => {
     const gone = find(now, name);
     return { ...now, users: now.users.filter((one) => one !== gone) };
   });
-  io.out(`${name} is removed, and logged out`);
-  return EXIT.ok;
+  return done(io, name, 'is removed, and logged out');
 };
 
 const change = async (io: CliIo, file: string, name: string): Promise<number> => {
@@ -68,8 +66,7 @@ const change = async (io: CliIo, file: string, name: string): Promise<number> =>
     const old = find(now, name);
     return { ...now, users: now.users.map((one) => (one === old ? { ...one, password } : one)) };
   });
-  io.out(`${name} has a new password, and is logged out`);
-  return EXIT.ok;
+  return done(io, name, 'has a new password, and is logged out');
 };
 
 export const users: Command = {

@@ -25,20 +25,27 @@ const doubtOf = async (node: ControlClient, agents: readonly string[]) => {
   }
 };
 
-/** Warns if no node runs on the data folder. If `isPulled` is true, it waits until the agents have seen the brake. */
+/**
+ * Warns if no node runs on the data folder. If `isPulled` is true, it waits until the agents have seen the brake. Returns false if it
+ * has warned.
+ */
 export const tellReach = async (
   io: CliIo,
   topology: TopologyView,
   isPulled: boolean,
-): Promise<void> => {
+): Promise<boolean> => {
   const node = await connectNode(topology.node.dataDir);
-  if (!node.ok) return io.err(`warning: ${node.error}\n${OTHER_FOLDER}`);
+  if (!node.ok) {
+    io.err(`warning: ${node.error}\n${OTHER_FOLDER}`);
+    return false;
+  }
   try {
-    if (!isPulled) return;
+    if (!isPulled) return true;
     const agents = actorsOf(topology, 'enforcer').map(({ path }) => path);
     const doubt = await doubtOf(node.value, agents).catch(faultText);
     if (doubt === undefined) io.out('the running node has seen the brake');
     else io.err(`warning: the brake is pulled, but ${doubt}; look at the firewall`);
+    return doubt === undefined;
   } finally {
     node.value.close();
   }

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { writeWhole } from '#native/disk.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
-import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import { type CliIo, type Command, EXIT, narrating, refuse } from '#runtime/cli/command.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
 import { onStopSignals } from '#runtime/cli/stop-signals.ts';
 import { summaries } from '../summaries.ts';
@@ -30,7 +30,8 @@ const OPTIONS = {
 const DATA = './data/cluster';
 const NAME_WIDTH = Math.max(...memberNames.map((name) => name.length));
 const failure = (io: CliIo, text: string): number => {
-  io.err(`error: ${text}`);
+  if (io.json) io.out(JSON.stringify({ ok: false, error: text }));
+  else io.err(`error: ${text}`);
   return EXIT.failure;
 };
 const membersFile = (folder: string): string => path.join(folder, 'cluster.json');
@@ -104,7 +105,7 @@ const read = (args: readonly string[]): Result<Wanted, string> => {
 const say =
   (io: CliIo) =>
   (name: string, text: string): void =>
-    io.out(`${name.padEnd(NAME_WIDTH)} | ${text}`);
+    narrating(io).out(`${name.padEnd(NAME_WIDTH)} | ${text}`);
 
 type Services = { readonly members: readonly Member[]; readonly stop: () => Promise<void> };
 
@@ -216,6 +217,11 @@ const run = async (wanted: Wanted, io: CliIo): Promise<number> => {
   }
 };
 
+const start = async (args: readonly string[], io: CliIo): Promise<number> => {
+  const wanted = read(args);
+  return wanted.ok ? run(wanted.value, io) : refuse(io, command, wanted.error);
+};
+
 const restart = async (args: readonly string[], io: CliIo): Promise<number> => {
   const parsed = readArguments(args, { data: OPTIONS.data }, [], memberNames.length);
   if (!parsed.ok) return refuse(io, command, parsed.error);
@@ -266,8 +272,8 @@ restart is a rolling restart: each process finishes its work, exits, and is read
   --set name.path=v   a setting of one process, e.g. detector.detection.signer.config.perSecondMax=20
   --bus kafka         the only choice, because an embedded bus serves one process`,
   run: async (args, io) => {
-    if (args[0] === 'restart') return restart(args.slice(1), io);
-    const wanted = read(args);
-    return wanted.ok ? run(wanted.value, io) : refuse(io, command, wanted.error);
+    const code = await (args[0] === 'restart' ? restart(args.slice(1), io) : start(args, io));
+    if (io.json && code === EXIT.ok) io.out(JSON.stringify({ ok: true }));
+    return code;
   },
 };

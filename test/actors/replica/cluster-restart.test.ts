@@ -78,6 +78,14 @@ test('validators that are not ready can be restarted, and then all the others', 
   expect(stopped).toEqual(['v2', 'v3', ...memberNames]);
 });
 
+test('with -o json the outcome is one document, and the progress goes to standard error', async () => {
+  const { restart } = await standIns(new Set(['v3']));
+  const refused = await restart('v1', '-o', 'json');
+  expect(JSON.parse(refused.out)).toEqual({ ok: false, error: expect.stringContaining('v3') });
+  const { out, err } = await restart('v3', '-o', 'json');
+  expect([JSON.parse(out), err]).toEqual([{ ok: true }, expect.stringContaining('back after')]);
+});
+
 test('a detector that has ended with its source is passed over, but one that is down is reported', async () => {
   const finished = await standIns();
   finished.endDetector(true);

@@ -154,8 +154,8 @@ test('inspect, suspend, resume, restart and kill reach one actor', async () => {
 });
 
 test('the console carries out lines of a pipe, and its exit code says whether one failed', async () => {
-  const type = (lines: string) => {
-    const console = launchCybermesh(['console', '--data', dataDir], { input: true });
+  const type = (lines: string, ...more: string[]) => {
+    const console = launchCybermesh(['console', '--data', dataDir, ...more], { input: true });
     console.type(lines);
     console.child.stdin!.end();
     return console.done;
@@ -168,7 +168,8 @@ test('the console carries out lines of a pipe, and its exit code says whether on
   expect(done.stdout).toContain('node.trace.ratio = 0  # default');
   expect(done.stdout).toMatch(/cybermesh_trace_spans_total\{thread="0"\} \d+/);
   expect(JSON.parse(done.stdout.trim().split('\n').at(-1)!)).toMatchObject({ state: 'running' });
-  const failed = await type('inspct ticker\nhelp top\n');
+  const failed = await type('inspct ticker\nmetrics spans_total\nhelp top\n', '-o', 'json');
+  expect(JSON.parse(failed.stdout.split('\n')[0]!).lines).not.toEqual([]);
   expect(failed).toMatchObject({
     code: 1,
     stderr: 'unknown command inspct; did you mean inspect?\n',

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterAll, expect, test } from 'vitest';
 import { changeAccounts, readAccounts, standingAccounts } from '#actors/api/accounts/file.ts';
-import { isPassword } from '#actors/api/accounts/passwords.ts';
+import { isPassword, keepPassword } from '#actors/api/accounts/passwords.ts';
 import { readSecret } from '#actors/api/accounts/secret-input.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
@@ -47,6 +47,24 @@ test('a token is printed once and kept as a hash, with its end and its scope', a
   expect(JSON.parse(listed.out)).toEqual([expect.not.objectContaining({ hash: token!.hash })]);
   expect((await commandLine('tokens', 'revoke', 'prometheus', ...TOPOLOGY)).code).toBe(0);
   expect(readAccounts(file).tokens).toEqual([]);
+});
+
+test('with -o json a change to an account is reported as one document', async () => {
+  await commandLine('tokens', 'add', 'old', ...TOPOLOGY);
+  const bob = {
+    name: 'bob',
+    role: 'viewer',
+    madeAtMs: 0,
+    password: await keepPassword('x'),
+  } as const;
+  changeAccounts(file, (now) => ({ ...now, users: [bob] }));
+  for (const words of [
+    ['tokens', 'revoke', 'old'],
+    ['users', 'remove', 'bob'],
+  ]) {
+    const { out } = await commandLine(...words, ...TOPOLOGY, '-o', 'json');
+    expect(JSON.parse(out)).toEqual({ ok: true, name: words[2] });
+  }
 });
 
 test('a leaked token is revoked by itself, and is not printed again', async () => {
