@@ -8,7 +8,7 @@ import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime
 import { takeLockOfStopped } from '#runtime/cli/lock.ts';
 import { closest, didYouMean } from '#runtime/topology/nearest.ts';
 import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
-import { commandBus } from './command-access.ts';
+import { asWarnings, commandBus } from './command-access.ts';
 import { type BusConfig, config } from './config.ts';
 import {
   type DeadLetter,
@@ -250,10 +250,7 @@ const withBus = async (
       {
         file,
         now: Date.now,
-        say: (level, text, fields) => {
-          if (level !== 'info')
-            io.err(`${level}: ${text}${fields && ` ${JSON.stringify(fields)}`}`);
-        },
+        say: asWarnings(io.err),
         appended: () => undefined,
         ends: () => undefined,
       },

@@ -1,6 +1,7 @@
 /** Gives CLI commands access to the bus (`CliIo.bus`). They use the canonical topic names, even if topics are renamed. */
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
+import type { Say } from '#runtime/bus/kafka/settings.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { config } from './config.ts';
 import { openDriver, renamed } from './drivers.ts';
@@ -17,7 +18,14 @@ const withOwnNames = (bus: Bus, names: (topic: string) => string): Bus => ({
   close: () => bus.close(),
 });
 
-/** Connects to the bus, or returns an error that says what to do. `say` receives the driver's warnings and errors. */
+/** Prints the driver's troubles as warnings. A command may succeed despite them, and prints its own error if it does not. */
+export const asWarnings =
+  (print: (text: string) => void): Say =>
+  (level, text, fields) => {
+    if (level !== 'info') print(`warning: ${text}${fields ? ` ${JSON.stringify(fields)}` : ''}`);
+  };
+
+/** Connects to the bus, or returns an error that says what to do. `say` receives the driver's troubles. */
 export const commandBus = async (
   topology: TopologyView,
   say: (text: string) => void,
@@ -35,9 +43,7 @@ export const commandBus = async (
       {
         file: '',
         now: Date.now,
-        say: (level, text, fields) => {
-          if (level !== 'info') say(`${level}: ${text}${fields && ` ${JSON.stringify(fields)}`}`);
-        },
+        say: asWarnings(say),
         appended: () => undefined,
         ends: () => undefined,
       },
