@@ -3,8 +3,10 @@
  * saves the outcome and acknowledges it, in this order. A record of the bus counts as processed once the outcome and
  * its acknowledgement are on disk; after a crash before that, it is read and processed again.
  */
+import { hex } from '#proto/bytes.ts';
 import { type Crypto, signNothing } from '#proto/crypto.ts';
 import { unreachable } from '#proto/result.ts';
+import { roleBook, roleOf } from '#proto/roles.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Core } from '#runtime/actor.ts';
 import { publishAgain } from '#runtime/bus/publisher.ts';
@@ -60,6 +62,19 @@ const showLevels = (state: State, fx: Fx, atMs: number): void => {
   fx.gauge('held', allHeld(registry, atMs).length);
 };
 
+/** An agent with a wrong key still protects its host, so it is not stopped. */
+const checkKey = (
+  { genesis, pair }: Extract<Self, { kind: 'opened' }>,
+  { key }: EnforcerConfig,
+  fx: Fx,
+): void => {
+  if (roleOf(roleBook(genesis), pair.publicKey) === 'enforcer') return;
+  const text =
+    'the genesis lists no enforcer with the key of this agent: it enforces policies, but its acknowledgements are refused';
+  const remedy = 'restore the key that the genesis lists, or correct the setting key';
+  fx.log('error', text, { key, publicKey: hex(pair.publicKey), remedy });
+};
+
 const opened = (
   state: State,
   message: Extract<Self, { kind: 'opened' }>,
@@ -76,6 +91,7 @@ const opened = (
   state.signer = { pair, instance: config.instance, crypto };
   state.host = message.host;
   tellLimitations(message.host, fx);
+  checkKey(message, config, fx);
   // The mark of the consumer group is not used: records before it may be missing here, or another agent of this name
   // may have read them.
   resumeAt(state.updates, { positions: message.positions, lastRead: message.lastRead ?? [] });
