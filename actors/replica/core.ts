@@ -28,6 +28,7 @@ import type { Commands, Fx, Self, State, Status } from './messages.ts';
 import { STANDINGS } from './notes.ts';
 import { checkClock } from './own-clock.ts';
 import { checkSilences, heardBeat } from './silences.ts';
+import { checkUnserved } from './unserved.ts';
 
 const HEAD_RETRY_MS = 100;
 
@@ -316,6 +317,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       if (message.id === 'heartbeat') {
         checkCatchingUp(state, fx);
         checkSilences(state, fx);
+        checkUnserved(state, fx);
       }
       return tell(state, { kind: 'timer', id: message.id, view: message.view }, fx, atMs);
     case 'pending':
@@ -370,6 +372,7 @@ export const createCore = (crypto: Crypto): Core<ReplicaConfig, State, Self, Com
     serving: new Set(),
     joined: false,
     isClockBehind: false,
+    unservedMs: 0,
     beatsSince: new Map(),
     proposed: new Map(),
     pending: { count: 0, latestMs: 0 },

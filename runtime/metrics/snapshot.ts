@@ -169,6 +169,7 @@ export const genesisOf = (tree: TreeNode): { readonly [validator: string]: strin
 /** Why validators do not take part in agreement, by name. Empty while all of them do. */
 export const bystandersOf = (tree: TreeNode): { readonly [validator: string]: string } =>
   Object.fromEntries([
+    ...Object.entries(factsOf(tree, 'unserved')).filter(([, why]) => why !== ''),
     ...Object.entries(factsOf(tree, 'clock')).filter(([, why]) => why !== ''),
     ...Object.entries(factsOf(tree, 'standing')).filter(([, standing]) => standing !== 'member'),
   ]);
