@@ -125,13 +125,17 @@ const coping = z.object({
   subject: z.object({ side: z.literal('destination'), variedAnswers: z.literal(1) }),
 });
 
+const forgeable = z.object({ subject: z.object({ forgeableSource: z.literal(1) }) });
+
 /** Further reasons that may have prevented a drop; see `isDroppable`. */
 const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
   const accusers = accusersIn(evidence) ?? accusersOfVote(payload);
-  if (payload.type === 'dos' && !accusers.includes('rules')) {
-    return ', or no rule reported it by itself';
+  const lacksRule = payload.type === 'dos' && !accusers.includes('rules');
+  if (!lacksRule && accusers.length >= ACCUSERS_MIN) return '';
+  if (forgeable.safeParse(evidence).success) {
+    return '; this window does not count towards a drop, because another machine could have forged part of its traffic';
   }
-  if (accusers.length >= ACCUSERS_MIN) return '';
+  if (lacksRule) return ', or no rule reported it by itself';
   const isExcused = accusersOfVote(payload).includes('math') && coping.safeParse(evidence).success;
   return isExcused
     ? ', or fewer than two engines flagged it: math saw a rise in traffic, which does not count while the server copes'

@@ -72,6 +72,22 @@ test('where math flagged only a rise that the server copes with, that is the rea
   expect(wordsFor('source', ['rules'])).not.toContain('the server copes');
 });
 
+test.for(['brute_force', 'dos'] as const)(
+  'where the engines flagged a window that could be forged, that is the reason for no drop: %s',
+  (type) => {
+    const engines = [voice('rules', 0.98, 0.6), voice('math', 0.54, 0.4)];
+    const payload = payloadOf({ type, dst_ip: TARGET, spoofable: true, engines });
+    const wordsFor = (forgeableSource: number, accusers: readonly string[]): string => {
+      const evidence = { settings, unreached, accusers, subject: { forgeableSource } };
+      const anomaly = anomalyOf(type, { payload, evidence });
+      return explain(knownOf({ anomaly }), SITE).alternatives.join(' ');
+    };
+    expect(wordsFor(1, [])).toContain('could have forged');
+    expect(wordsFor(1, [])).not.toMatch(/fewer than two|no rule/);
+    expect(wordsFor(0, ['rules'])).not.toContain('could have forged');
+  },
+);
+
 test('an expected callback is allowed at its server', () => {
   const judgement = { word: 'expected', by: 'anna', reason: '', atMs: AT_MS };
   const anomaly = anomalyOf('malware_c2', { policy: null }, { judgement });
