@@ -101,7 +101,7 @@ const PROTOCOLS: { readonly [code: number]: string } = {
   58: 'icmp',
 };
 /** A source that sent this share of what a target got is named as its source. */
-const SOLE_SHARE = 0.9;
+export const SOLE_SHARE = 0.9;
 
 export const flowSubject = (view: DataView, row: number): Subject => {
   const { get, size, offset } = FLOW;

@@ -10,6 +10,7 @@ import type { Json } from '#proto/json.ts';
 import { lookupTable } from '#proto/lookup-table.ts';
 import { networkOf } from '#proto/window.ts';
 import { NAMES_MAX } from '../names.ts';
+import { SOLE_SHARE } from '../subjects.ts';
 import { percent } from './figures.ts';
 
 /** Addresses, or flooded networks as targets, in canonical form, which is safe to use in a filter. A list is empty if the addresses are many or unknown. */
@@ -49,12 +50,24 @@ const networksIn = (evidence: Json): readonly string[] => {
   return (networks.length > 0 ? networks : [networkOf(newest)]).map(formatCidr);
 };
 
+/** These habits count the hosts that a source has contacted. The evidence has only the flows that reached the limit. */
+const OF_MANY_PEERS: ReadonlySet<string> = new Set(
+  [
+    ...['administered', 'adminShares', 'censusHosts', 'chainedLogins', 'lookedAt'],
+    ...['strangeNetworks', 'swarm', 'mailServers', 'knocks', 'samePage'],
+  ].map((name) => `habit.${name}`),
+);
+
+const hasManyPeers = ({ engines }: AnomalyPayload): boolean =>
+  engines.some(({ reasons }) => reasons.some(({ feature }) => OF_MANY_PEERS.has(feature)));
+
 export const endsOf = (payload: AnomalyPayload, evidence: Json): Ends => {
   const { src_ip, dst_ip } = payload;
   const { sources, targets } = recordedIn(payload, evidence);
+  const peers = hasManyPeers(payload) ? [] : targets;
   return {
     sources: addressesIn(src_ip === '' ? sources : [src_ip]),
-    targets: [...addressesIn(dst_ip === '' ? targets : [dst_ip]), ...networksIn(evidence)],
+    targets: [...addressesIn(dst_ip === '' ? peers : [dst_ip]), ...networksIn(evidence)],
   };
 };
 
@@ -83,6 +96,24 @@ const hintOf = (evidence: Json): readonly string[] => {
   );
 };
 
+const receiver = z.object({
+  subject: z.object({
+    side: z.literal('destination'),
+    topPeer: z.string(),
+    topPeerShare: z.number(),
+  }),
+});
+
+/** A window of the target joins the incident of one of its senders, and brings the traffic of the others with it. */
+const othersOf = ({ src_ip }: AnomalyPayload, evidence: Json): readonly string[] => {
+  const window = receiver.safeParse(evidence).data?.subject;
+  if (src_ip === '' || window === undefined) return [];
+  if (window.topPeer === src_ip && window.topPeerShare >= SOLE_SHARE) return [];
+  return [
+    "A window of the target triggered this report, so its counts and the engines' figures include other senders.",
+  ];
+};
+
 export type EndWords = {
   readonly from: string;
   readonly to: string;
@@ -106,12 +137,14 @@ export const endWords = (payload: AnomalyPayload, evidence: Json): EndWords => {
   const isCarpet = networksIn(evidence).length > 0;
   const senders = isCarpet ? 'external addresses' : (SENDERS[payload.type] ?? 'several addresses');
   const hints = targets.length === 0 ? hintOf(evidence) : [];
-  const receivers = hints.length > 0 ? 'one or more addresses' : 'several addresses';
+  const mayBeOne = hints.length > 0 && !hasManyPeers(payload);
+  const receivers = mayBeOne ? 'one or more addresses' : 'several addresses';
   return {
     from: listed(sources) || payload.src_ip || `${senders}${orProtected}`,
     to: listed(targets) || payload.dst_ip || `${receivers}${orProtected}`,
     notes: [
       ...hints,
+      ...othersOf(payload, evidence),
       ...(isCarpet ? [CARPET_ADVICE] : []),
       ...(withheld?.length
         ? [`The detector's settings protect ${withheld.join(', ')} from being blocked.`]

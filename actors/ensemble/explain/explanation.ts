@@ -106,11 +106,13 @@ const seenOf = (payload: AnomalyPayload, evidence: Json): NonNullable<Explanatio
     ? 'by the times at which its records counted; the traffic may have lasted longer'
     : "by the traffic's timestamps";
   const { from, to, notes } = endWords(payload, evidence);
+  // A finding that accuses only its source records no ports, even if it is about a single flow.
+  const ports = dst_ip === '' && dst_ports.length === 0 ? '' : `, ${portsText(dst_ports)}`;
   return {
     ...{ source: src_ip, target: dst_ip, ports: dst_ports, protocol, flows, packets, bytes },
     ...{ firstSeenMs: first_seen_ms, lastSeenMs: last_seen_ms },
     text: [
-      `From ${from} to ${to}, ${over}, ${portsText(dst_ports)}.`,
+      `From ${from} to ${to}, ${over}${ports}.`,
       `${moment(first_seen_ms)} to ${moment(last_seen_ms)} (${lasted}), ${clock}.`,
       `${sizeText(payload)}; input: ${capture.source}${capture.path === '' ? '' : ` ${capture.path}`}.`,
       ...notes,

@@ -101,6 +101,38 @@ test('of lateral movement the other host is named, and the packet with which it 
   expect(text).not.toMatch(/many addresses|no single address/);
 });
 
+test('a habit that counts many hosts is not reduced to the last of them', () => {
+  const subject = { source: SOURCE, destination: TARGET };
+  const evidence = { subject, ends: { sources: [SOURCE], targets: [TARGET] }, withheld: [] };
+  const reportOf = (habit: string): AnomalyPayload => {
+    const engines = [voice('math', 0.92, 1, limit(`habit.${habit}`, 16, 16))];
+    return payloadOf({ type: 'malware_c2', src_ip: SOURCE, dst_ip: '', dst_ports: [], engines });
+  };
+  for (const habit of ['strangeNetworks', 'administered', 'lookedAt', 'mailServers']) {
+    expect(packetsOf(reportOf(habit), evidence).bpf).toBe(`host ${SOURCE} and tcp`);
+    const text = textOf(reportOf(habit), evidence, 'no-address');
+    expect(text).toContain(`From ${SOURCE} to several addresses`);
+    expect(text).toContain(`The flow that triggered the report went to ${TARGET}.`);
+  }
+  expect(packetsOf(reportOf('controlSigns'), evidence).bpf).toContain(TARGET);
+});
+
+test('the figures of a window of the target are not put down to the one source that is named', () => {
+  const payload = payloadOf({ type: 'dos', src_ip: SOURCE, dst_ip: TARGET });
+  const isNoted = (side: string, topPeer: string, topPeerShare: number): boolean =>
+    textOf(payload, { subject: { side, topPeer, topPeerShare } }, '').includes('other senders');
+  expect(isNoted('destination', '::', 0.13)).toBe(true);
+  expect(isNoted('destination', SOURCE, 0.5)).toBe(true);
+  expect(isNoted('destination', SOURCE, 0.95)).toBe(false);
+  expect(isNoted('source', TARGET, 0.5)).toBe(false);
+});
+
+test('a report that names no target says nothing of ports that it does not record', () => {
+  const textFor = (dst_ip: string): string => textOf(payloadOf({ dst_ip, dst_ports: [] }), {}, '');
+  expect(textFor('')).not.toContain('no single port');
+  expect(textFor(TARGET)).toContain('no single port');
+});
+
 test('a flood of a few is not said to come from one source, nor from many', () => {
   const payload = payloadOf({ type: 'dos', src_ip: '', dst_ip: TARGET });
   const text = textOf(payload, { withheld: [] }, '');
