@@ -10,7 +10,7 @@ import { PORT_MAX } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
 import { COUNTED_AT } from '../flow-times.ts';
 import { type Ends, endsOf } from './ends.ts';
-import { countedIn, isArpStorm } from './storms.ts';
+import { countedIn, DHCP_SERVER, isArpStorm, isDhcpFlood } from './storms.ts';
 
 /** One condition in both languages. */
 export type Filter = { readonly bpf: string; readonly display: string };
@@ -25,6 +25,8 @@ export type Selection = Ends & {
   /** The attack consists only of SYN packets. */
   readonly isSyn: boolean;
   readonly hasFragments: boolean;
+  /** The protocol and the ports select the attack even if no address is known. */
+  readonly needsNoAddress?: boolean;
 };
 
 const PORTS_MAX = 8;
@@ -45,6 +47,10 @@ export const selectionOf = (payload: AnomalyPayload, evidence: Json): Selection 
   const ends = endsOf(payload, evidence);
   const plain = { ports: [], sourcePort: 0, isSyn: false, hasFragments: false };
   if (isArpStorm(payload)) return { ...plain, sources: ends.sources, targets: [], protocol: 'arp' };
+  if (isDhcpFlood(payload)) {
+    const ports = [DHCP_SERVER];
+    return { ...plain, ...ends, targets: [], protocol: 'udp', ports, needsNoAddress: true };
+  }
   const seen = window.safeParse(evidence).data?.subject;
   // A payload names only three protocols, though most of a scan or a flood may have others.
   if (seen !== undefined && seen.otherPackets > NOTABLE_SHARE * seen.packets) {
@@ -128,8 +134,8 @@ export const filterOf = (selection: Selection): Filter | undefined => {
     const senders = anyOf(sources.filter((one) => !isV6(one)).map(arpSender));
     return senders[0] ?? { bpf: 'arp', display: 'arp' };
   }
-  const [first] = [...targets, ...sources];
-  if (first === undefined) return undefined;
+  const [first = ''] = [...targets, ...sources];
+  if (first === '' && selection.needsNoAddress !== true) return undefined;
   // If the senders are unknown, the target's responses to them cannot be distinguished from its other traffic.
   const isInbound = sources.length === 0;
   const mayAsk = protocol === '' && targets.length === 0;

@@ -8,7 +8,7 @@ import { quoted } from '#runtime/cli/shell-words.ts';
 import { COUNTED_AT } from '../flow-times.ts';
 import { instant } from './figures.ts';
 import { during, type Filter, filterOf, type Selection, selectionOf } from './filters.ts';
-import { isStorm } from './storms.ts';
+import { isDhcpFlood, isStorm } from './storms.ts';
 
 /** The position in the input of the flow that triggered the report. */
 type Origin = {
@@ -141,10 +141,8 @@ const WRAPPED =
   "tcpdump's filter does not look behind VLAN tags (put `vlan and` before it) or into tunnels. Wireshark's does.";
 
 /** Describes the limitations of the filter. */
-const limitsOf = (
-  { engines, capture }: AnomalyPayload,
-  { sources, targets, protocol }: Selection,
-): string[] => {
+const limitsOf = (payload: AnomalyPayload, { sources, targets, protocol }: Selection): string[] => {
+  const { engines, capture } = payload;
   const isHabit = engines.some(({ reasons }) =>
     reasons.some(({ feature }) => feature.startsWith('habit.')),
   );
@@ -158,6 +156,9 @@ const limitsOf = (
       ? [
           'The individual targets are not known, so the filter also matches other traffic of the source.',
         ]
+      : []),
+    ...(isDhcpFlood(payload)
+      ? ['DHCP requests count towards the broadcast address, whichever server they go to.']
       : []),
     ...(isHabit
       ? [

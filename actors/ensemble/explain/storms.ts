@@ -13,6 +13,12 @@ export const countedIn = ({ engines }: AnomalyPayload): readonly string[] =>
 export const isArpStorm = (payload: AnomalyPayload): boolean =>
   countedIn(payload).includes('arpMessages');
 
+export const DHCP_SERVER = 67;
+
+/** DHCP requests count towards the broadcast address, even those that a relay sends to its server. */
+export const isDhcpFlood = ({ dst_ip, protocol, dst_ports }: AnomalyPayload): boolean =>
+  dst_ip === '255.255.255.255' && protocol === 'udp' && dst_ports.join() === `${DHCP_SERVER}`;
+
 /** ARP, DHCP and router advertisements are broadcast or multicast. */
 export const isStorm = (payload: AnomalyPayload): boolean => {
   if (payload.type !== 'dos' && payload.type !== 'ddos') return false;

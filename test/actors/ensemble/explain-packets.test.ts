@@ -133,6 +133,16 @@ test('a report that names no target says nothing of ports that it does not recor
   expect(textFor(TARGET)).toContain('no single port');
 });
 
+test('the filter of a DHCP flood also matches requests that were not broadcast', () => {
+  const packetsFor = (port: number) => {
+    const ends = { src_ip: '', dst_ip: '255.255.255.255', protocol: 'udp', dst_ports: [port] };
+    return packetsOf(payloadOf({ type: 'ddos', ...ends }), {});
+  };
+  expect(packetsFor(67).bpf).toBe('udp and dst port 67');
+  expect(packetsFor(67).text.join(' ')).toContain('whichever server they go to');
+  expect(packetsFor(9).bpf).toBe('dst host 255.255.255.255 and udp and dst port 9');
+});
+
 test('a flood of a few is not said to come from one source, nor from many', () => {
   const payload = payloadOf({ type: 'dos', src_ip: '', dst_ip: TARGET });
   const text = textOf(payload, { withheld: [] }, '');
