@@ -75,11 +75,16 @@ const soughtIn = (source: string, { sources, targets, ports, protocol }: Selecti
   return conditions.length === 0 ? '' : ` with ${conditions.join(', ')}`;
 };
 
+/** The name that `telemetry` gives to a capture that it reads with `pcap:-`. */
+const STANDARD_INPUT = 'standard input';
+
 const placeText = (
   { source, path }: Packets['capture'],
   selection: Selection,
   times: string,
 ): string => {
+  if (source === 'pcap' && path === STANDARD_INPUT)
+    return `The packets were read from standard input, ${times}. The node stores no packets.`;
   if (source === 'pcap') return `The packets are in the capture ${path}, ${times}.`;
   if (source === 'live')
     return `The packets were seen on interface ${path} ${times}. The node stores no packets.`;
@@ -123,7 +128,7 @@ const commandsOf = (payload: AnomalyPayload, { bpf, display }: Filter): Packets[
     const command = `${tcpdump} -i ${quoted(path)} ${quoted(bpf)}`;
     return [{ purpose: `show matching packets live${hardware}`, command }];
   }
-  if (source !== 'pcap') return [];
+  if (source !== 'pcap' || path === STANDARD_INPUT) return [];
   return [
     {
       purpose: 'show them (run this in the folder of the capture)',

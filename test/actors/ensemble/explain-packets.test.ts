@@ -143,6 +143,14 @@ test('the filter of a DHCP flood also matches requests that were not broadcast',
   expect(packetsFor(9).bpf).toBe('dst host 255.255.255.255 and udp and dst port 9');
 });
 
+test('packets from standard input are not said to be in a file', () => {
+  const payload = payloadOf({ capture: { source: 'pcap', path: 'standard input' } });
+  const text = textOf(payload, {}, '');
+  expect(text).toContain('The node stores no packets.');
+  expect(text).toContain('Wireshark display filter: ip.addr');
+  expect(packetsOf(payload, {}).commands).toEqual([]);
+});
+
 test('a flood of a few is not said to come from one source, nor from many', () => {
   const payload = payloadOf({ type: 'dos', src_ip: '', dst_ip: TARGET });
   const text = textOf(payload, { withheld: [] }, '');
