@@ -91,7 +91,7 @@ const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
     const [reached, needed] = rounded[0] === rounded[1] ? both : rounded;
     const who = rest.length === 1 ? `${names} alone` : `${names} together`;
     return [
-      `Without ${engine} it would not have been reported: ${who} would reach ${reached}, and ${needed} is needed.`,
+      `Without ${engine} it would not have been reported at that point: ${who} would reach ${reached}, and ${needed} is needed.`,
     ];
   });
   const enough = 'It would still have been reported if any one engine had abstained.';

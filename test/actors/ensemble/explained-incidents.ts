@@ -76,8 +76,8 @@ export const CASES: {
     action: 'drop',
     says: [
       '46 more failed connection attempts than successful ones (limit 20, 2.3 times that)',
-      'Without math it would not have been reported: rules alone would reach 0.85, and 0.9 is needed.',
-      'Without rules it would not have been reported: math alone would reach 0.8, and 0.9 is needed.',
+      'Without math it would not have been reported at that point: rules alone would reach 0.85, and 0.9 is needed.',
+      'Without rules it would not have been reported at that point: math alone would reach 0.8, and 0.9 is needed.',
     ],
   },
   brute_force: {
