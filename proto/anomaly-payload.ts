@@ -9,6 +9,9 @@ import { canonicalJsonBytes, type Json, parseJsonObject } from './json.ts';
 import { err, ok, type Result } from './result.ts';
 import { THREATS } from './threats.ts';
 
+/** The `capture.path` of a source that is not a file with a name, as with `pcap:-`. */
+export const STANDARD_INPUT = 'standard input';
+
 const DST_PORTS_MAX = 1024;
 const ENGINES_MAX = 16;
 const REASONS_MAX = 64;

@@ -18,6 +18,7 @@ import { Socket } from 'node:net';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { isatty } from 'node:tty';
+import { STANDARD_INPUT } from '#proto/anomaly-payload.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import {
   PACKING_BYTES,
@@ -61,7 +62,7 @@ const standardInput = (): Result<SourceFile, string> => {
     return err('standard input is not a file or pipe: give it one, e.g. tcpdump -w - | ... pcap:-');
   }
   // The size and timestamp of a pipe are meaningless. They are zeroed so that it always counts as the same file.
-  const file = { ...describeFile(STDIN, stat), name: 'standard input' };
+  const file = { ...describeFile(STDIN, stat), name: STANDARD_INPUT };
   return ok({ ...file, ...(file.isPipe ? { bytes: 0, modifiedMs: 0 } : { path: STDIN_PATH }) });
 };
 

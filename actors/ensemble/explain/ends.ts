@@ -12,6 +12,7 @@ import { networkOf } from '#proto/window.ts';
 import { NAMES_MAX } from '../names.ts';
 import { SOLE_SHARE } from '../subjects.ts';
 import { percent } from './figures.ts';
+import { countsPeers } from './habit-words.ts';
 
 /** Addresses, or flooded networks as targets, in canonical form, which is safe to use in a filter. A list is empty if the addresses are many or unknown. */
 export type Ends = { readonly sources: readonly string[]; readonly targets: readonly string[] };
@@ -50,16 +51,8 @@ const networksIn = (evidence: Json): readonly string[] => {
   return (networks.length > 0 ? networks : [networkOf(newest)]).map(formatCidr);
 };
 
-/** These habits count the hosts that a source has contacted. The evidence has only the flows that reached the limit. */
-const OF_MANY_PEERS: ReadonlySet<string> = new Set(
-  [
-    ...['administered', 'adminShares', 'censusHosts', 'chainedLogins', 'lookedAt'],
-    ...['strangeNetworks', 'swarm', 'mailServers', 'knocks', 'samePage'],
-  ].map((name) => `habit.${name}`),
-);
-
 const hasManyPeers = ({ engines }: AnomalyPayload): boolean =>
-  engines.some(({ reasons }) => reasons.some(({ feature }) => OF_MANY_PEERS.has(feature)));
+  engines.some(({ reasons }) => reasons.some(({ feature }) => countsPeers(feature)));
 
 export const endsOf = (payload: AnomalyPayload, evidence: Json): Ends => {
   const { src_ip, dst_ip } = payload;

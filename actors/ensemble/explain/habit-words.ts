@@ -8,6 +8,8 @@ type Words = {
   readonly text: (value: number) => string;
   /** Formats the limit. Without it, the reason only describes what was seen. */
   readonly limit?: (value: number) => string;
+  /** The habit counts the hosts that a source has contacted. The evidence has only the flows that reached the limit. */
+  readonly countsPeers?: true;
 };
 
 const megabytes = (bytes: number): string => `${figure(bytes / 1e6)} MB`;
@@ -37,6 +39,7 @@ const HABITS = lookupTable<Words>({
     text: (n) =>
       `${figure(n)} new hosts contacted on administration ports (SSH, RDP, SMB and others) within an hour`,
     limit: figure,
+    countsPeers: true,
   },
   nameBytes: {
     text: (bytes) =>
@@ -120,6 +123,7 @@ const HABITS = lookupTable<Words>({
     text: (n) =>
       `${figure(n)} hosts contacted on the same port within ten minutes and sent almost no data (a banner sweep)`,
     limit: figure,
+    countsPeers: true,
   },
   portsInVain: {
     text: (n) => `${figure(n)} ports of one host probed without success within an hour`,
@@ -136,11 +140,13 @@ const HABITS = lookupTable<Words>({
   chainedLogins: {
     text: (n) =>
       `${figure(n)} overlapping remote sessions lead from one machine to the next (chained logins)`,
+    countsPeers: true,
   },
   censusHosts: {
     text: (n) =>
       `after a large LDAP read, the host made short SMB connections to ${figure(n)} hosts (domain enumeration)`,
     limit: figure,
+    countsPeers: true,
   },
   toldMachine: {
     text: () =>
@@ -150,10 +156,12 @@ const HABITS = lookupTable<Words>({
     text: (n) =>
       `${figure(n)} servers got the same kind of opaque or encoded HTTP request within an hour (C2 among decoys)`,
     limit: figure,
+    countsPeers: true,
   },
   adminShares: {
     text: (n) => `administrative shares (C$, ADMIN$) opened on ${figure(n)} hosts within an hour`,
     limit: figure,
+    countsPeers: true,
   },
   plantedProgram: { text: () => 'an executable was copied to an administrative share' },
   afterProgram: {
@@ -201,6 +209,7 @@ const HABITS = lookupTable<Words>({
     text: (n) =>
       `${figure(n)} external networks probed on login ports without a response within ten minutes (worm scanning)`,
     limit: figure,
+    countsPeers: true,
   },
   doubts: {
     text: (n) => `${figure(n)} points for signs that the server is a C2 server`,
@@ -214,16 +223,19 @@ const HABITS = lookupTable<Words>({
     text: (n) =>
       `${figure(n)} external hosts contacted over UDP in an unknown protocol, and many did not respond, as in a P2P botnet`,
     limit: figure,
+    countsPeers: true,
   },
   mailServers: {
     text: (n) =>
       `the host sent mail to servers in ${figure(n)} networks within an hour, and does not behave like a mail server`,
     limit: figure,
+    countsPeers: true,
   },
   knocks: {
     text: (n) =>
       `a program that is not a browser sent one short TLS message of similar size to each of ${figure(n)} networks`,
     limit: figure,
+    countsPeers: true,
   },
   takenBytes: {
     text: (bytes) =>
@@ -252,6 +264,11 @@ const HABITS = lookupTable<Words>({
       'another suspected host had connected to this host on an administration port before',
   },
 });
+
+const HABIT = 'habit.';
+
+export const countsPeers = (feature: string): boolean =>
+  feature.startsWith(HABIT) && HABITS[feature.slice(HABIT.length)]?.countsPeers === true;
 
 export type HabitWords = { readonly text: string; readonly isLimit: boolean };
 

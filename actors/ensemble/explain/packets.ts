@@ -1,7 +1,7 @@
 /** How to find the packets of an incident, or for flow records and logs, the entries to look for. */
 
 import { z } from 'zod';
-import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
+import { type AnomalyPayload, STANDARD_INPUT } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
 import { LINUX_VXLAN_PORT } from '#proto/service-ports.ts';
 import { quoted } from '#runtime/cli/shell-words.ts';
@@ -74,9 +74,6 @@ const soughtIn = (source: string, { sources, targets, ports, protocol }: Selecti
   );
   return conditions.length === 0 ? '' : ` with ${conditions.join(', ')}`;
 };
-
-/** The name that `telemetry` gives to a capture that it reads with `pcap:-`. */
-const STANDARD_INPUT = 'standard input';
 
 const placeText = (
   { source, path }: Packets['capture'],
