@@ -29,6 +29,8 @@ const REQUEST = {
   reused: 0x40,
   /** The initiator's first payload in this flow began a request. */
   begun: 0x80,
+  /** That payload was a TLS record, so the flow uses TLS even if its handshake was not seen. */
+  encrypted: 0x100,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
 const STALLING = REQUEST.unfinished | REQUEST.stalled | REQUEST.full;
@@ -62,11 +64,17 @@ const heedRequest = (
   let state = slab[base + S.request]! & ~REQUEST.unfinished;
   const isNew = (state & REQUEST.pending) === 0;
   const isAfterPause = !isFirst && isLate(slab, base, timeUs);
-  if (isFirst && beginsRequest(view, at, bytes)) state |= REQUEST.begun;
+  if (isFirst && beginsRequest(view, at, bytes)) {
+    state |= REQUEST.begun;
+    const isOld = slab[base + S.syn] === 0;
+    if (isOld && view.getUint8(at + P.speech) === SPEECH.secret) state |= REQUEST.encrypted;
+  }
   if (isNew) slab[base + S.requestUs] = timeUs;
   if (isAfterPause && isNew) state |= REQUEST.reused;
   else if (isAfterPause) {
-    const isTls = (slab[base + S.clues]! & CLUE.hello) !== 0;
+    // Without the handshake, only a record as short as an alert is excused. A slow request may outlast a flow.
+    const isAlert = (state & REQUEST.encrypted) !== 0 && bytes <= DRIP_BYTES_MAX;
+    const isTls = isAlert || (slab[base + S.clues]! & CLUE.hello) !== 0;
     state |= isTls && (state & REQUEST.added) === 0 ? REQUEST.added : REQUEST.stalled;
   }
   // Only contiguous data counts, so that a segment from far ahead cannot make the next ones look old.

@@ -67,6 +67,19 @@ test.each([
 });
 
 test.each([
+  ['TLS 1.3', DATA.padEnd(24, 'a')],
+  ['TLS 1.2', '\x15\x03\x03'.padEnd(31, 'a')],
+])('a client may close an old connection of %s that gets no response', async (_, alert) => {
+  const script: Script = (line) => {
+    send(line, DATA.padEnd(300, 'a'));
+    line.wait(20e6);
+    send(line, alert);
+    line.close('client');
+  };
+  expect(await reported({ port: 443, perSecond: 2 }, pooled(script))).toEqual([]);
+});
+
+test.each([
   ['head', HEAD],
   ['body', `${POST}{`],
 ])('a client that leaves the %s of its requests unfinished is dropped', async (_, request) => {
