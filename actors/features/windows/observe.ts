@@ -312,7 +312,7 @@ const converse = (
   if (turn.completed) noteConnection(windows, view, true);
   else noteUnprovenCall(windows, view, turn);
   noteLongService(windows, view, turn);
-  if (isRefusalUnasked(windows, turn, receiver)) return countRefusalUnasked(windows, view);
+  if (isRefusalUnasked(windows, turn, sender, receiver)) return countRefusalUnasked(windows, view);
   // A seeming answer may turn out to be a late request, which then counts as one.
   if (!turn.fromInitiator) onAnswer(windows, view, row, turn);
   if (turn.fromInitiator) countParties(windows, view, sender, receiver, turn);

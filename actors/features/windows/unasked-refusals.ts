@@ -11,7 +11,7 @@ import { open, type Windows } from './windows.ts';
 
 /** Lower ports belong to well-known services, and clients do not send from them. */
 const CLIENT_PORT_MIN = 1_024;
-/** Nobody sends SYNs to the port from which a scanner probes, so a few within a round trip show a service. */
+/** A few SYNs within a round trip show a service. */
 const SERVICE_SYNS_MIN = 4;
 
 /** The victim of a spoofed SYN flood gets resets from the real owners of the addresses, also for SYNs that the sensor has missed. */
@@ -21,20 +21,32 @@ const isBusyService = (host: Host, port: number, timeUs: number): boolean => {
   return place >= 0 && keyAt(host.numbers, host.at + TOP_PORTS, place) === port;
 };
 
+/** More packets in a second than the owner of one of many spoofed addresses sends. */
+const SCANNED_PACKETS_MIN = 16;
+
+/** A scanned host sends many resets, and no SYNs come from its address. The scanner may probe from the port of its own service. */
+const isScanned = (host: Host, { second, moment }: Windows): boolean =>
+  host.burstSecond === second &&
+  host.burst >= SCANNED_PACKETS_MIN &&
+  freshAt(host, moment.timeUs) < 1;
+
 /**
  * A host refuses a SYN or a stray segment from the probed port, with a window of 0. A RST flood goes to a service port instead, and
  * usually has a nonzero window.
  */
 export const isRefusalUnasked = (
-  { segment: p, moment }: Windows,
+  windows: Windows,
   turn: Turn,
+  sender: Host | undefined,
   receiver: Host | undefined,
-): boolean =>
-  turn.stray &&
-  (p.tcpFlags & ~TCP_FLAG.ack) === TCP_FLAG.rst &&
-  p.windowBytes === 0 &&
-  p.destinationPort >= CLIENT_PORT_MIN &&
-  (receiver === undefined || !isBusyService(receiver, p.destinationPort, moment.timeUs));
+): boolean => {
+  const { segment: p, moment } = windows;
+  if (!turn.stray || (p.tcpFlags & ~TCP_FLAG.ack) !== TCP_FLAG.rst) return false;
+  if (p.windowBytes !== 0 || p.destinationPort < CLIENT_PORT_MIN) return false;
+  if (receiver === undefined || !isBusyService(receiver, p.destinationPort, moment.timeUs))
+    return true;
+  return sender !== undefined && isScanned(sender, windows);
+};
 
 /**
  * Counts a failure for the receiver of the reset, which must have sent the probe. Servers also reset idle clients, so this counts

@@ -68,6 +68,21 @@ test('the victim of a spoofed SYN flood has not probed those who reset its answe
   expect(failed(flood(80))).toBeGreaterThan(50);
 });
 
+test('resets at a busy port are refusals if one host sends many and none of the SYNs', () => {
+  const heard = (synsFrom: (i: number) => string) =>
+    windowsOf([
+      ...Array.from({ length: 20 }, () => ({ atMs: 0, from: A, to: B, flags: SYN })),
+      ...Array.from({ length: 600 }, (_, i) => ({
+        ...{ atMs: i, to: A, fromPort: 2_000 + i, toPort: 30_120, window: 0 },
+        ...(i % 2 === 1 ? { from: B, flags: RST } : { from: synsFrom(i), flags: SYN }),
+      })),
+    ]);
+  const failed = (synsFrom: (i: number) => string): number =>
+    lastWindow(heard(synsFrom), 'source', A, 10_000).of('failedPairs');
+  expect(failed((i) => `198.51.${i >> 8}.${i & 255}`)).toBeGreaterThan(200);
+  expect(failed(() => B)).toBeLessThan(10);
+});
+
 test('whoever goes by names is no scanner, although nobody lets him through; but other ports have no names', () => {
   const callsAt = (toPort: number, isNamed: boolean): Packet[] =>
     Array.from({ length: 60 }, (_, i) => {
