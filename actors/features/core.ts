@@ -77,6 +77,8 @@ export type State = {
   isOneWay: boolean;
   /** The second at which this epoch began to watch a network; 0 before its first traffic, and for a recording. */
   watchedSecond: number;
+  /** The second to which the clock was last set back; 0 = none. */
+  backSecond: number;
   /** The relations from before the restart or from the previous epoch. They are held here until live traffic resumes. */
   inherited: Relations | undefined;
   isEnding: boolean;
@@ -84,6 +86,9 @@ export type State = {
 
 /** A crash loses the relations that were learnt since the last save. */
 const SAVE_EVERY_MS = 600_000;
+
+/** A clock that goes back again to within this time of where it went before belongs to a second interface. */
+const TURN_MAX_S = 60;
 
 const NOTHING: FlowBatch = { count: 0, vectors: new Float32Array(0), columns: new Uint8Array(0) };
 
@@ -183,7 +188,7 @@ const isCurrent = (state: State, message: Batch, fx: Fx): boolean => {
   }
   if (message.epoch > state.epoch) {
     state.inherited ??= learnt(state);
-    state.watchedSecond = 0;
+    state.watchedSecond = state.backSecond = 0;
     // Clearing tables that were never used would make the operating system allocate all their pages.
     if (state.isUsed) {
       state.meter.reset();
@@ -237,7 +242,10 @@ const finishedFlows = (state: State): readonly FlowBatch[] => {
  * incident at each change between the two times.
  */
 const endTimeline = (state: State, fx: Fx): void => {
-  state.meter.confirmSetBack();
+  const { second } = state.windows;
+  // Interfaces with different clocks take turns, and the flows of the one that is ahead go on.
+  if (Math.abs(second - state.backSecond) > TURN_MAX_S) state.meter.confirmSetBack();
+  state.backSecond = second;
   handOut(state, finishedFlows(state), GOES_ON, fx);
 };
 
@@ -322,6 +330,7 @@ const init = (config: FeaturesConfig): State => {
     late: 0,
     isOneWay: false,
     watchedSecond: 0,
+    backSecond: 0,
     inherited: undefined,
     isEnding: false,
   };

@@ -123,6 +123,19 @@ test('everything from before the clock was set back is sent first, and by itself
   expect(areOld).toEqual([[true], [false], [false]]);
 });
 
+test('interfaces whose clocks are an hour apart do not end a flow at each change between them', () => {
+  const [first] = scan(1);
+  const packets = scan(2_000).map((one, i) => ({
+    ...(i % 100 === 0 ? first! : one),
+    timeUs: first!.timeUs! + i * 100 + (i % 100 < 2 ? 36e8 : 0),
+  }));
+  const { effects } = run(messagesOf(batchesOf(pcap(packets), 100)));
+  const counts = toldTo(effects, 'ensemble').flatMap(({ columns, flows }) =>
+    Array.from({ length: flows }, (_, row) => FLOW.get.packets(recordsOf(columns), row)),
+  );
+  expect(Math.max(...counts)).toBeGreaterThan(15);
+});
+
 test('the most windows of a batch fit a shared field', () => {
   expect(WINDOWS_MAX * WINDOW.size).toBeLessThanOrEqual(SLAB_DEFAULTS.bytes);
 });
