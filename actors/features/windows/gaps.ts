@@ -23,6 +23,7 @@ type Watched = Known & {
   readonly connections: Connections;
   readonly destinations: HostTable;
   readonly firstSecond: number;
+  readonly isOfInterface: boolean;
 };
 
 export const newGaps = (): Gaps => ({ heardS: 0, lullS: 0, endSecond: 0, steadySecond: 0 });
@@ -47,6 +48,15 @@ const heedSilence = (gaps: Gaps, lastSecond: number, second: number): boolean =>
   return isGap;
 };
 
+/** A sparse recording may begin with a few seconds of traffic and a real silence. */
+const EARLY_HEARD_MIN_S = 5;
+
+/** Whether a silence is too early to be a gap, but so long that the clock was probably set forward, as it often is after a boot. */
+const isEarlyStep = ({ gaps, isOfInterface }: Watched, silentS: number): boolean =>
+  gaps.heardS >= (isOfInterface ? 1 : EARLY_HEARD_MIN_S) &&
+  gaps.heardS < HEARD_MIN_S &&
+  silentS > Math.max(PAUSE_MAX_S, GAP_PER_LULL * gaps.lullS);
+
 /** Keeps what would otherwise expire between the newest traffic and `second`, whose traffic is the next. */
 export const bridgeSilence = (windows: Watched, second: number): void => {
   const { gaps } = windows;
@@ -54,6 +64,7 @@ export const bridgeSilence = (windows: Watched, second: number): void => {
   const isLong = silentS > PAUSE_MAX_S;
   // If a scanner is all that the sensor sees, its own pauses look like gaps. They must not keep its routine alive for ever.
   const wasSteady = windows.second - Math.max(gaps.steadySecond, windows.firstSecond) > PAUSE_MAX_S;
+  if (isEarlyStep(windows, silentS)) bridgeRelations(windows, second, false);
   if (heedSilence(gaps, windows.second, second))
     bridgeRelations(windows, second, wasSteady || !isLong);
   if (isLong) gaps.steadySecond = second;

@@ -102,3 +102,16 @@ export const moveRelations = (windows: Known, second: number): void => {
   for (const table of acquaintancesOf(windows)) resumeAcquaintances(table, second - windows.second);
   resumeRoutines(windows.routines, windows.second, second);
 };
+
+/**
+ * The time went back to `second` in what may be another capture. After a step of up to a day it is more likely that a clock was set, so the
+ * logins and the calls within a site are kept. Otherwise a client with an outdated password would be dropped.
+ */
+export const keepOnlyCalls = (windows: Known, second: number): void => {
+  const stepS = second - windows.second;
+  for (const table of acquaintancesOf(windows)) {
+    if (table === windows.ownCalls && -stepS <= PAUSE_MAX_S) resumeAcquaintances(table, stepS);
+    else forgetAcquaintances(table);
+  }
+  forgetRoutines(windows.routines);
+};

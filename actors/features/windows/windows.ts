@@ -52,7 +52,7 @@ import {
   withholdFresh,
   writeWindow,
 } from './record.ts';
-import { forgetRelations, moveRelations } from './relations.ts';
+import { forgetRelations, keepOnlyCalls, moveRelations } from './relations.ts';
 import { newRoutines, type Routines } from './routines.ts';
 import { newSegment, type Segment } from './segment.ts';
 import type { WindowSettings } from './settings.ts';
@@ -294,7 +294,7 @@ export const flushWindows = (windows: Windows): void => {
 export const setBack = (windows: Windows, second: number, isSameNetwork: boolean): void => {
   closeSecond(windows);
   if (isSameNetwork) moveRelations(windows, second);
-  else forgetRelations(windows);
+  else keepOnlyCalls(windows, second);
   forgetTraffic(windows);
   windows.second = windows.firstSecond = second;
 };

@@ -1,8 +1,12 @@
 /** What programs do with their own servers: outdated passwords, pools that are filled in advance, and a connection for each request. */
 import { expect, test } from 'vitest';
+import type { Step } from '#actors/telemetry/step.ts';
 import { incidentsOf, threatsOf } from '#test/kit/traffic/staged.ts';
+import { make, scenarioNamed } from '#test/lab/scenarios.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { type Talk, talk } from '#test/lab/talk.ts';
+import { judge } from '../../../bench/detection/evaluation/run.ts';
+import { stepsTo } from '../../../bench/detection/evaluation/variant.ts';
 
 const APPLICATION = address('10.2.0.2');
 const STRANGER = address('93.10.0.2');
@@ -44,6 +48,23 @@ test.each([
     connect(scene, { client, port: MQTT, count: 60, perSecond: 3, fromS }, connack(5));
   });
   expect(incidents.map((one) => `${one.threat} ${one.action}`)).toEqual([`brute_force ${action}`]);
+});
+
+test.each([
+  ['forward by an hour, soon after the sensor has started', 3_600, 'rate_limit'],
+  ['back by an hour', -3_600, 'rate_limit'],
+  ['back by days, as between unrelated captures', -200_000, 'drop'],
+])('an outdated password when the clock is set %s', async (_, stepS, action) => {
+  const series = { client: APPLICATION, port: MQTT, perSecond: 3 };
+  const stepsOf = (fromS: number, count: number, code: number): Step[] => {
+    const stage = (scene: Scene): void =>
+      connect(scene, { ...series, count, fromS }, connack(code));
+    const scenario = { ...scenarioNamed('coffee-break'), make: stage };
+    return [...(stepsTo(scenario, make(scenario, 'development', 1).packets) as Iterable<Step>)];
+  };
+  const before = stepsOf(0, 21, 0).map((step) => ({ ...step, fileEnd: false }));
+  const { incidents } = await judge([...before, ...stepsOf(10 + stepS, 90, 5)], { ml: false });
+  expect(incidents.map((one) => one.action)).toEqual([action]);
 });
 
 test.each([

@@ -60,6 +60,12 @@ const live = async (dataDir: string) => {
     advance: driver.advance,
     hear: (n: number, atS: number, source: Source = {}) => driver.send(connection(n, atS, source)),
     pairs: () => state.windows.acquaintances.words.filter((word) => word !== 0).length / 2,
+    oldestS: (): number => {
+      const { acquaintances, second } = state.windows;
+      return (
+        second - Math.min(...acquaintances.words.filter((word, at) => at % 2 === 1 && word > 0))
+      );
+    },
     stop: (): void => {
       for (const { effect, command, argument } of drained(core, state, 0)) {
         if (effect === 'io') run(command, argument);
@@ -174,6 +180,14 @@ test.each([
   sensor.hear(1, 600, { capture });
   for (let k = 0; k < 30; k += 1) sensor.hear(2, k, { capture });
   expect(sensor.pairs()).toBe(pairs);
+});
+
+test('an interface keeps them when the clock is set forward just after the start', async () => {
+  const sensor = await live(await used());
+  sensor.hear(2, 60);
+  const ageS = sensor.oldestS();
+  sensor.hear(3, 7_200);
+  expect(sensor.oldestS()).toBe(ageS + 1);
 });
 
 test('a sensor that finds no file descriptor for them does not start without them', async () => {
