@@ -4,22 +4,25 @@
  */
 import type { SetSpec } from './set-elements.ts';
 
-export const TRACKING_COUNTS = ['untracked_drops', 'forwarded_new', 'forwarded_known'] as const;
+export const TRACKING_COUNTS = ['untracked_drops', 'forwarded_astray', 'forwarded_known'] as const;
 
 /**
- * Packets since our rules were written: untracked ones that an inbound limit has dropped, forwarded ones that have reached the limits,
- * and forwarded ones whose connection has had a reply.
+ * Packets since our rules were written.
+ * - `untracked_drops`: untracked ones that an inbound limit has dropped. ICMPv6 is left out, because the kernel never tracks some of it.
+ * - `forwarded_astray`: forwarded ACKs that conntrack finds invalid, as it does when it has missed the answer to their SYN. Other
+ *   packets without a reply say nothing about routes, because a flood often gets no reply.
+ * - `forwarded_known`: forwarded ones whose connection has had a reply.
  */
 export type Tracking = Record<(typeof TRACKING_COUNTS)[number], number>;
 
 export const NO_TRACKING: Readonly<Tracking> = {
   untracked_drops: 0,
-  forwarded_new: 0,
+  forwarded_astray: 0,
   forwarded_known: 0,
 };
 
-/** A few packets without a reply are usual on any quiet gateway. */
-const UNANSWERED_MIN = 100;
+/** A few invalid packets are usual on any gateway. */
+const ASTRAY_MIN = 100;
 
 export const LIMITS_UNTRACKED =
   'a rate limit has dropped packets that a notrack rule keeps out of connection tracking, and cannot tell whether they belong to a connection: add the clients and name servers that matter to neverBlock';
@@ -33,8 +36,9 @@ const isLimiting = ({ direction, effect }: SetSpec): boolean =>
 /** What the operator should know while one of these sets limits traffic. */
 export const trackingGaps = (counts: Tracking, sets: readonly SetSpec[]): readonly string[] => {
   if (!sets.some(isLimiting)) return [];
-  // Untracked packets never have a reply, so they say nothing about routes.
-  if (counts.untracked_drops > 0) return [LIMITS_UNTRACKED];
-  const isOneWay = counts.forwarded_new >= UNANSWERED_MIN && counts.forwarded_known === 0;
-  return isOneWay ? [SEES_ONE_WAY] : [];
+  const isOneWay = counts.forwarded_astray >= ASTRAY_MIN && counts.forwarded_known === 0;
+  return [
+    ...(counts.untracked_drops > 0 ? [LIMITS_UNTRACKED] : []),
+    ...(isOneWay ? [SEES_ONE_WAY] : []),
+  ];
 };

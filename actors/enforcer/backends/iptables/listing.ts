@@ -6,7 +6,7 @@ import type { Contents } from '../set-elements.ts';
 import { NO_TRACKING, type Tracking } from '../tracking-gaps.ts';
 import { clientsOf, FAMILIES, hitsOf, strangersOf, talkersOf } from './clients.ts';
 import { SET_PREFIX } from './layout.ts';
-import { CHAIN, HOOKS, UNTRACKED_DROPS } from './script.ts';
+import { CHAIN, HOOKS } from './script.ts';
 
 const MS_PER_S = 1000;
 const HALF_SECOND_MS = 500;
@@ -77,8 +77,8 @@ const COUNTED: readonly (readonly [string, PacketCount])[] = [
 ];
 
 const TRACKING_RULES: readonly (readonly [RegExp, keyof Tracking])[] = [
-  [new RegExp(`^${UNTRACKED_DROPS}$`), 'untracked_drops'],
-  [new RegExp(`^-A ${CHAIN}-FORWARD -j ${CHAIN}-IN-LIMIT$`), 'forwarded_new'],
+  [new RegExp(`^-A ${CHAIN}-DO-IN-LIMIT .*--ctstate UNTRACKED$`), 'untracked_drops'],
+  [new RegExp(`^-A ${CHAIN}-FORWARD .*--ctstate INVALID$`), 'forwarded_astray'],
   [new RegExp(`^-A ${CHAIN}-FORWARD .*--ctstate .* -j RETURN$`), 'forwarded_known'],
 ];
 

@@ -158,7 +158,9 @@ const hookRules = (
     // Neighbour discovery across a bridge passes this hook. A routed packet has a lower hop limit by now, so policies still stop it.
     const bridged = discovery.map((match) => `${chain} ${match} -m hl --hl-eq 255 -j RETURN`);
     const limits = jumps.map((jump) => `${jump}-LIMIT`);
-    return [...bridged, ...jumps, learning, ...established, ...passes, ...limits];
+    // This rule has no target. It only counts.
+    const astray = `${chain} -p tcp --tcp-flags FIN,SYN,RST,ACK ACK -m conntrack --ctstate INVALID`;
+    return [...bridged, ...jumps, learning, ...established, astray, ...passes, ...limits];
   }
   const inward = hook === 'INPUT';
   const rules = [`${chain} ${inward ? '-i' : '-o'} lo -j RETURN`];
@@ -188,11 +190,9 @@ const rejectRules = (family: Family, sets: readonly SetSpec[]): readonly string[
   ];
 };
 
-/** This rule has no target. It only counts. */
-export const UNTRACKED_DROPS = `-A ${CHAIN}-DO-IN-LIMIT -m conntrack --ctstate UNTRACKED`;
-
 const endings = (family: Family, sets: readonly SetSpec[]): readonly string[] => [
-  UNTRACKED_DROPS,
+  // This rule has no target. It only counts.
+  `-A ${CHAIN}-DO-IN-LIMIT ! -p icmpv6 -m conntrack --ctstate UNTRACKED`,
   ...STOPPING.flatMap((stage) => [
     `-A ${CHAIN}-DO-IN-${stage} ${countFor(hitsOf(family), 'src', isClient(family))}`,
     `-A ${CHAIN}-DO-IN-${stage} -j ${CHAIN}-DO-${stage}`,

@@ -63,6 +63,8 @@ const ESTABLISHED: readonly string[] = [
   'ct state related accept',
 ];
 
+const IS_ASTRAY = 'ct state invalid tcp flags & (fin | syn | rst | ack) == ack';
+
 const hookRules = (
   hook: 'input' | 'forward' | 'output',
   failsafe: readonly FailsafePorts[],
@@ -94,7 +96,7 @@ const hookRules = (
   if (hook !== 'output') rules.push(...LEARNING);
   if (hook === 'forward') rules.push('ct state established,related counter name forwarded_known');
   rules.push(...ESTABLISHED);
-  if (hook === 'forward') rules.push('counter name forwarded_new');
+  if (hook === 'forward') rules.push(`${IS_ASTRAY} counter name forwarded_astray`);
   if (hook === 'output') rules.push(...LEARNING_UNTRACKED);
   if (hook === 'input' && isProxied) rules.push(`jump ${PROXY_CHAIN}`);
   rules.push(...jumps(LIMITING));
@@ -134,7 +136,7 @@ const skeleton = ({ failsafe, packets, proxyOptions }: TableParts): string[] => 
         (rule) => `add rule ${OURS} do_in_${stage} ${rule}`,
       ),
     ]),
-    `insert rule ${OURS} do_in_limit ct state untracked counter name untracked_drops`,
+    `insert rule ${OURS} do_in_limit ct state untracked meta l4proto != 58 counter name untracked_drops`,
     `add rule ${OURS} do_drop counter name dropped drop`,
     `add rule ${OURS} do_limit counter name limited drop`,
     `add rule ${OURS} do_reject counter name rejected`,
