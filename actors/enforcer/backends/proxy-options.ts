@@ -11,6 +11,12 @@ export type ProxyOptions = {
   readonly windowScale: number;
 };
 
+/** What a probe has found. Only options are kept for good; any other result may pass, so the probe is repeated. */
+export type ProbedProxy = ProxyOptions | 'missing' | 'harmful';
+
+export const optionsOf = (probed: ProbedProxy | undefined): ProxyOptions | undefined =>
+  typeof probed === 'object' ? probed : undefined;
+
 /** The TCP maximum segment size on Ethernet, by address family. */
 export const SEGMENT_BYTES = { 4: 1460, 6: 1440 } as const;
 
@@ -29,6 +35,11 @@ export const NO_PROXY =
 const OWN = '/proc/sys/net/ipv4/tcp_rmem';
 /** The maximum receive buffer of any socket, which applies to the whole machine. */
 const SHARED = '/proc/sys/net/core/rmem_max';
+/**
+ * At 2 the host answers every SYN with a cookie, and reads the client's window scale from the timestamp that the ACK echoes. The proxy
+ * does not echo it, so the connection would get a wrong scale.
+ */
+const COOKIES = '/proc/sys/net/ipv4/tcp_syncookies';
 /** The window scale that Linux uses with its default buffer sizes. */
 const SCALE_DEFAULT = 7;
 const SCALE_MAX = 14;
@@ -47,22 +58,29 @@ export const scaleOf = (texts: readonly string[]): number => {
 const textOf = (file: string): Promise<string | undefined> =>
   readFile(file, 'utf8').catch((fault) => (isShortage(fault) ? undefined : ''));
 
-const textIn = async (netns: string, timeoutMs: number): Promise<string | undefined> => {
-  const read = await fileReader(netns, timeoutMs)([OWN]);
+const textIn = async (
+  netns: string,
+  timeoutMs: number,
+  file: string,
+): Promise<string | undefined> => {
+  if (netns === '') return textOf(file);
+  const read = await fileReader(netns, timeoutMs)([file]);
   return read.ok ? (read.value ?? '') : undefined;
 };
 
 /**
- * Returns the options of the SYN proxy if `accepts` finds that the kernel takes them. It returns undefined as well if a buffer size
- * could not be read just now, because a guessed window scale would stay. `netns` is '' for the namespace of this process.
+ * Returns the options of the SYN proxy if `accepts` finds that the kernel takes them. The proxy also counts as missing if a setting
+ * could not be read just now, because a guess would stay. `netns` is '' for the namespace of this process.
  */
 export const probeProxy = async (
   { netns, timeoutMs }: { readonly netns: string; readonly timeoutMs: number },
   accepts: (options: ProxyOptions) => Promise<{ readonly ok: boolean }>,
-): Promise<ProxyOptions | undefined> => {
+): Promise<ProbedProxy> => {
+  const cookies = await textIn(netns, timeoutMs, COOKIES);
+  if (cookies?.trim() === '2') return 'harmful';
   const shared = await textOf(SHARED);
-  const own = await (netns === '' ? textOf(OWN) : textIn(netns, timeoutMs));
-  if (shared === undefined || own === undefined) return undefined;
+  const own = await textIn(netns, timeoutMs, OWN);
+  if (cookies === undefined || shared === undefined || own === undefined) return 'missing';
   const options = { windowScale: scaleOf([shared, own]) };
-  return (await accepts(options)).ok ? options : undefined;
+  return (await accepts(options)).ok ? options : 'missing';
 };

@@ -148,11 +148,31 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     expect.soft(backend.limitations()).toEqual([expect.stringContaining('hash:ip,port,ip')]);
     expect(await backend.change(limits, [], now())).toMatchObject([{ ok: true }]);
     expect(shown()).not.toMatch(/SYNPROXY|cybermesh_trial/);
+    // The survey of the host asks for the limitations at any time, also while the probe is repeated.
+    const said = new Set<string>();
+    const asking = setInterval(() => said.add(backend.limitations().join()));
+    await reconcile(backend, limits, now).finally(() => clearInterval(asking));
+    expect.soft([...said]).toEqual(backend.limitations());
     vi.unstubAllEnvs();
     await reconcile(backend, limits, now);
     expect(shown()).toContain('SYNPROXY');
     expect(backend.limitations()).toEqual([]);
   });
+
+  test.each(['nftables', 'iptables'])(
+    '%s leaves handshakes to a host for as long as it always sends SYN cookies',
+    async (name) => {
+      const { host, backend, limits, shown } = flooded(name);
+      host.set({ 'ipv4/tcp_syncookies': 2 });
+      expect(await backend.restore(limits, now())).toMatchObject([{ ok: true }]);
+      expect(await reconcile(backend, limits, now)).toMatchObject({ isEqual: true });
+      expect(shown()).not.toMatch(/synproxy/i);
+      expect(backend.limitations()).toEqual([]);
+      host.set({ 'ipv4/tcp_syncookies': 1 });
+      await reconcile(backend, limits, now);
+      expect(shown()).toMatch(/synproxy/i);
+    },
+  );
 
   test('the cause of a refusal is reported when iptables puts it below its version', async () => {
     const { backend } = flooded('iptables');

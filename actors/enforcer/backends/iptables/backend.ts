@@ -14,7 +14,13 @@ import {
 import { bringsIn, type FirewallOptions, type Listing } from '../driver.ts';
 import type { Family } from '../firewall-rules.ts';
 import { type Program, program } from '../program.ts';
-import { NO_PROXY, type ProxyOptions, probeProxy } from '../proxy-options.ts';
+import {
+  NO_PROXY,
+  optionsOf,
+  type ProbedProxy,
+  type ProxyOptions,
+  probeProxy,
+} from '../proxy-options.ts';
 import { setBackend } from '../set-backend.ts';
 import type { Contents, SetChange, SetSpec } from '../set-elements.ts';
 import { NO_TRACKING, TRACKING_COUNTS } from '../tracking-gaps.ts';
@@ -50,7 +56,7 @@ type Tools = {
   /** Whether a table `filter` could not be listed when the rules were last read. */
   hasUnlisted: boolean;
   /** Undefined until the kernel has been asked for its SYN proxy. */
-  proxy: ProxyOptions | 'missing' | undefined;
+  proxy: ProbedProxy | undefined;
   /** Whether the last probe of the SYN proxy failed for the sets that it needs. */
   lacksAckSets: boolean;
   /** Whether the table `security` held rules of ours when it was read last. */
@@ -235,26 +241,27 @@ const trySet = async (tools: Tools, set: SetSpec): Promise<Result<void, Fault>> 
 };
 
 const tryProxy = async (tools: Tools, options: ProxyOptions): Promise<Result<void, Fault>> => {
-  tools.lacksAckSets = false;
   for (const { family, restore } of tools.families) {
     if (family === 6 && tools.lacksIpv6) continue;
     const tried = await restore(RESTORE, trialScript('security', proxyTrial(family, options)));
-    if (!tried.ok) return tried;
+    if (tried.ok) continue;
+    // This is not reset before the probe, because the limitations may be asked for while it runs.
+    tools.lacksAckSets = false;
+    return tried;
   }
   const made = await ipset(tools, ackSetsTrial(TRIAL_SET));
   tools.lacksAckSets = !made.ok;
   return made;
 };
 
-/** The options of the SYN proxy; undefined where the kernel has none. A failed probe is repeated, because its cause may pass. */
+/** The options of the SYN proxy; undefined where it is not used. */
 const proxyOf = async (
   tools: Tools,
   firewall: FirewallOptions,
 ): Promise<ProxyOptions | undefined> => {
-  if (tools.proxy === undefined || tools.proxy === 'missing') {
-    tools.proxy = (await probeProxy(firewall, (options) => tryProxy(tools, options))) ?? 'missing';
-  }
-  return tools.proxy === 'missing' ? undefined : tools.proxy;
+  tools.proxy =
+    optionsOf(tools.proxy) ?? (await probeProxy(firewall, (options) => tryProxy(tools, options)));
+  return optionsOf(tools.proxy);
 };
 
 /** Fills the sets, then writes the rules that refer to them, then deletes the sets to which no rule refers any more. */
@@ -354,7 +361,7 @@ export const iptablesBackend = (options: FirewallOptions): Backend => {
         ...(tools.proxy === 'missing' ? [tools.lacksAckSets ? NO_ACK_SETS : NO_PROXY] : []),
       ],
       findsProxy: async () =>
-        tools.proxy === 'missing' && (await proxyOf(tools, options)) !== undefined,
+        typeof tools.proxy === 'string' && (await proxyOf(tools, options)) !== undefined,
       read: (atMs) => read(tools, atMs, tally),
       replace: async (sets, { packets, observed }, atMs) => {
         tally.least = packets;

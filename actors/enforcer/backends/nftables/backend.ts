@@ -7,7 +7,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import type { Backend, Fault } from '../backend.ts';
 import { bringsIn, type FirewallOptions, type Listing } from '../driver.ts';
 import { type Program, program } from '../program.ts';
-import { NO_PROXY, type ProxyOptions, probeProxy } from '../proxy-options.ts';
+import { NO_PROXY, optionsOf, type ProbedProxy, probeProxy } from '../proxy-options.ts';
 import { setBackend } from '../set-backend.ts';
 import { renewClients } from './clients.ts';
 import { nftLayout } from './layout.ts';
@@ -35,13 +35,13 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
     const run = await nft([...options, '-f', '-'], text);
     return run.ok ? ok(undefined) : run;
   };
-  /** Undefined until a probe has found the kernel's SYN proxy. A failed probe is repeated, because its cause may pass. */
-  let proxyOptions: ProxyOptions | undefined;
-  let lacksProxy = false;
-  const findProxy = async (): Promise<boolean> => {
-    proxyOptions ??= await probeProxy(firewall, (options) => script(proxyProbe(options), '-c'));
-    lacksProxy = proxyOptions === undefined;
-    return !lacksProxy;
+  /** Undefined until the kernel has been asked for its SYN proxy. */
+  let proxy: ProbedProxy | undefined;
+  const proxyOf = async () => {
+    proxy =
+      optionsOf(proxy) ??
+      (await probeProxy(firewall, (options) => script(proxyProbe(options), '-c')));
+    return optionsOf(proxy);
   };
   return setBackend(
     {
@@ -54,11 +54,11 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
       // With `-c`, nft checks the script against the kernel and changes nothing.
       probe: () => script(`add table ${OURS}`, '-c'),
       trySet: (set) => script(trialScript(set), '-c'),
-      limitations: () => (lacksProxy ? [NO_PROXY] : []),
-      findsProxy: async () => lacksProxy && (await findProxy()),
+      limitations: () => (proxy === 'missing' ? [NO_PROXY] : []),
+      findsProxy: async () => typeof proxy === 'string' && (await proxyOf()) !== undefined,
       read: (atMs) => read(nft, atMs),
       replace: async (sets, { packets, observed: { clients } }, atMs) => {
-        await findProxy();
+        const proxyOptions = await proxyOf();
         return script(tableScript(sets, { failsafe, packets, clients, proxyOptions }, atMs));
       },
       change: async (changes, atMs) => {
