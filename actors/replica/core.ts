@@ -284,6 +284,8 @@ const peer = (state: State, { id, connected }: Extract<Self, { kind: 'peer' }>, 
 /** The replica signals that it is ready without waiting for its peers. */
 const opened = (state: State, message: Extract<Self, { kind: 'opened' }>, fx: Fx): void => {
   state.opened = message;
+  // Facts outlive a restart of the actor, and these two are otherwise reported only when they change.
+  for (const name of ['clock', 'unserved']) fx.signal({ kind: 'fact', name, value: '' });
   fx.signal({ kind: 'ready' });
   if (openCeremony(state, fx)) askHead(fx);
   else fx.gauge('consensus_height', 0); // There is no chain before the genesis is agreed.
@@ -372,7 +374,7 @@ export const createCore = (crypto: Crypto): Core<ReplicaConfig, State, Self, Com
     serving: new Set(),
     joined: false,
     isClockBehind: false,
-    unservedMs: 0,
+    unserved: { wanted: '', forMs: 0 },
     beatsSince: new Map(),
     proposed: new Map(),
     pending: { count: 0, latestMs: 0 },

@@ -119,8 +119,8 @@ export type State = {
   joined: boolean;
   /** Whether the local clock has been reported as being behind the chain. */
   isClockBehind: boolean;
-  /** For how long the peers have been asked for a missing block without a useful answer. */
-  unservedMs: number;
+  /** Which blocks the peers are asked for ('' if none), and for how long they have been asked for just these. */
+  unserved: { readonly wanted: string; readonly forMs: number };
   /** For each peer that has sent a heartbeat, how often the own heartbeat timer has rung since its last one. */
   readonly beatsSince: Map<HashHex, number>;
   /** The send times of this replica's uncommitted proposals by block hash, to measure the commit latency. */

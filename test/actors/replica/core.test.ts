@@ -64,7 +64,7 @@ const replica = () => {
     return fx.take().flatMap((one) => {
       const { kind, value } = (one.event ?? one.message ?? {}) as { kind?: string; value?: string };
       if (one.effect === 'ask') return [`ask ${one.to} ${kind}`];
-      if (one.effect === 'signal' && kind === 'fact') return [`${value}`];
+      if (one.effect === 'signal' && kind === 'fact' && value !== '') return [`${value}`];
       if (one.effect !== 'io') return [];
       if (one.command !== 'send') return [`io ${one.command}`];
       const frame = decodeMessage((one.argument as Commands['send']).frame);

@@ -15,33 +15,39 @@ import {
   qcBy,
 } from '#test/kit/simulator/signed.ts';
 
-test('a block that no peer serves is reported once after 30 seconds, and so is its arrival', () => {
+const voters = ordered.slice(1);
+const from = idOfKey(voters[0]!);
+
+/** A validator that has started without a chain. */
+const validator = () => {
   const core = createCore(crypto);
   const settings = config.parse({ name: 'v1', key: 'k', listen: '/ip4/127.0.0.1', peers: {} });
   const state = core.init(settings);
   const fx = recorder<Self, Commands>(true);
   const tell = (message: Self): void => core.step(state, message, fx, genesis.timeMs);
+  const ring = (id: 'heartbeat' | 'fetch') =>
+    tell({ kind: 'timer', id, view: state.machine!.view });
   const saidIn = (ms: number) => {
     fx.take();
-    for (let n = 0; n < ms / settings.heartbeatMs; n++) {
-      tell({ kind: 'timer', id: 'heartbeat', view: state.machine!.view });
-    }
+    for (let n = 0; n < ms / settings.heartbeatMs; n++) ring('heartbeat');
     const isOurs = (one: unknown): boolean => /serve[sd]/.test(JSON.stringify(one));
     return fx.take().filter((one) => ['log', 'signal'].includes(one.effect) && isOurs(one));
   };
-  const voters = ordered.slice(1);
-  const from = idOfKey(voters[0]!);
   tell(opened(genesisCertificateBy(ordered.slice(0, 3))));
   const none = new Uint8Array();
   const value = { height: 0, hash: none, stateRoot: none, proof: none };
   tell({ kind: 'headKnown', result: { ok: true, value } });
+  return { tell, ring, saidIn, atStart: fx.take(), genesisQc: state.machine!.genesisQc };
+};
+
+test('a block that no peer serves is reported once after 30 seconds, and so is its arrival', () => {
+  const { tell, ring, saidIn, genesisQc: qc } = validator();
   expect(saidIn(60_000)).toEqual([]);
 
-  const qc = state.machine!.genesisQc;
   const block = blockOn(genesis, []);
   const highQc = qcBy(voters, block.header);
   tell({ kind: 'heard', from, message: { kind: 'incarnations', known: [], highQc } });
-  tell({ kind: 'timer', id: 'fetch', view: state.machine!.view });
+  ring('fetch');
   expect(saidIn(29_000)).toEqual([]);
   expect(saidIn(60_000)).toMatchObject([
     { event: { name: 'unserved', value: expect.stringContaining('new chain') } },
@@ -50,4 +56,22 @@ test('a block that no peer serves is reported once after 30 seconds, and so is i
 
   tell({ kind: 'heard', from, message: { kind: 'block-reply', block, qc } });
   expect(saidIn(60_000)).toMatchObject([{ event: { value: '' } }, { level: 'info' }]);
+});
+
+test('a validator whose peers serve each block late reports nothing', () => {
+  const { tell, ring, saidIn } = validator();
+  const chain = [blockOn(genesis, [])];
+  while (chain.length < 6) chain.unshift(blockOn(chain[0]!.header, []));
+  const [highQc, ...parentQcs] = chain.map(({ header }) => qcBy(voters, header));
+  tell({ kind: 'heard', from, message: { kind: 'incarnations', known: [], highQc: highQc! } });
+  for (const [k, qc] of parentQcs.entries()) {
+    ring('fetch');
+    expect(saidIn(10_000)).toEqual([]);
+    tell({ kind: 'heard', from, message: { kind: 'block-reply', block: chain[k]!, qc } });
+  }
+});
+
+test.for(['unserved', 'clock'])('a restart withdraws the fact %s, which outlives it', (name) => {
+  const withdrawal = expect.objectContaining({ event: { kind: 'fact', name, value: '' } });
+  expect(validator().atStart).toContainEqual(withdrawal);
 });
