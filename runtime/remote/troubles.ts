@@ -50,14 +50,22 @@ const DIAL_CAUSES: { readonly [code: string]: string } = {
 const handshakeText = (why: string): string =>
   `the handshake fails (${why}); the other node may not know this node's key, or the port belongs to another program or to a proxy whose node is down`;
 
+const SINCE = {
+  start: 'yet',
+  restart: 'since the network thread restarted,',
+  loss: 'since its connection was lost,',
+} as const;
+
+/** The event after which a node has not been reached. */
+export type Since = keyof typeof SINCE;
+
 /** `fault` is the error of the last attempt, or undefined while the first attempt is in progress. */
 export const notReachedText = (
   { name, address }: Node,
   fault: unknown,
-  isRestarted = false,
+  since: Since = 'start',
 ): string => {
-  const when = isRestarted ? 'since the network thread restarted,' : 'yet';
-  const start = `${name} has not been reached ${when} at ${address}`;
+  const start = `${name} has not been reached ${SINCE[since]} at ${address}`;
   if (fault === undefined) return start;
   // libp2p throws the event itself if the connection closes while a stream opens, as it does when this node's key is refused.
   if (!(fault instanceof Error)) return `${start}: ${handshakeText('the connection is closed')}`;
@@ -73,8 +81,8 @@ export class Absences {
   private readonly faults = new Map<string, unknown>();
   private readonly unexplained = new Map<string, Node>();
   private readonly warn: (text: string) => void;
-  /** An earlier network thread has run, which may have been connected to the others for long. */
-  private readonly isRestarted: boolean;
+  /** An earlier network thread may have been connected to the others for long. */
+  private readonly since: Since;
   /** A problem with this node's own address that has not been logged yet. */
   private own: string | undefined;
 
@@ -84,7 +92,7 @@ export class Absences {
     isRestarted: boolean,
     warn: (text: string) => void,
   ) {
-    this.isRestarted = isRestarted;
+    this.since = isRestarted ? 'restart' : 'start';
     this.warn = warn;
     const cause = `${given} is ${address} on its own machine; set nodes.${me}.listen`;
     this.own = isHidden ? `other machines cannot reach ${me}, because ${cause}` : undefined;
@@ -93,12 +101,12 @@ export class Absences {
   failed(name: string, fault: unknown): void {
     this.faults.set(name, fault);
     const node = this.unexplained.get(name);
-    if (this.unexplained.delete(name)) this.warn(notReachedText(node!, fault, this.isRestarted));
+    if (this.unexplained.delete(name)) this.warn(notReachedText(node!, fault, this.since));
   }
 
   missed(node: Node): void {
     if (!this.faults.has(node.name)) this.unexplained.set(node.name, node);
-    this.warn(notReachedText(node, this.faults.get(node.name), this.isRestarted));
+    this.warn(notReachedText(node, this.faults.get(node.name), this.since));
     if (this.own !== undefined) this.warn(this.own);
     this.own = undefined;
   }
