@@ -42,11 +42,11 @@ type Session = {
 };
 
 /** Returns the connection to the node, and reconnects if it was lost. */
-const nodeOf = async (session: Session): Promise<ControlClient | undefined> => {
+const nodeOf = async (session: Session, io: CliIo): Promise<ControlClient | undefined> => {
   if (session.node?.isOpen()) return session.node;
   const node = await connectNode(session.dataDir);
   if (!node.ok) {
-    session.io.err(`error: ${node.error}`);
+    failure(io, node.error);
     return undefined;
   }
   session.node = node.value;
@@ -73,7 +73,7 @@ const runVerb = async (session: Session, line: string): Promise<boolean> => {
   }
   const parsed = readArguments(rest, verb.options, verb.positionals, verb.optional);
   if (!parsed.ok) return fail(`${parsed.error}; see: help ${name}`);
-  const node = await nodeOf(session);
+  const node = await nodeOf(session, io);
   if (node === undefined) return false;
   const running = new AbortController();
   session.running = running;
@@ -86,7 +86,8 @@ const runVerb = async (session: Session, line: string): Promise<boolean> => {
       node.close();
       session.node = undefined;
     }
-    return fail(`error: ${faultText(fault)}`);
+    failure(io, faultText(fault));
+    return false;
   } finally {
     session.running = undefined;
   }

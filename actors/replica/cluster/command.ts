@@ -6,6 +6,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, narrating, refuse } from '#runtime/cli/command.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
+import { failure } from '#runtime/cli/running-node.ts';
 import { onStopSignals } from '#runtime/cli/stop-signals.ts';
 import { summaries } from '../summaries.ts';
 import { prepareChain } from './chain.ts';
@@ -29,11 +30,6 @@ const OPTIONS = {
 
 const DATA = './data/cluster';
 const NAME_WIDTH = Math.max(...memberNames.map((name) => name.length));
-const failure = (io: CliIo, text: string): number => {
-  if (io.json) io.out(JSON.stringify({ ok: false, error: text }));
-  else io.err(`error: ${text}`);
-  return EXIT.failure;
-};
 const membersFile = (folder: string): string => path.join(folder, 'cluster.json');
 
 /** What `cluster restart` knows of a process. `hasEnded` means that it has ended with its source, and stays away. */

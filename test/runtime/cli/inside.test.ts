@@ -168,8 +168,15 @@ test('the console carries out lines of a pipe, and its exit code says whether on
   expect(done.stdout).toContain('node.trace.ratio = 0  # default');
   expect(done.stdout).toMatch(/cybermesh_trace_spans_total\{thread="0"\} \d+/);
   expect(JSON.parse(done.stdout.trim().split('\n').at(-1)!)).toMatchObject({ state: 'running' });
-  const failed = await type('inspct ticker\nmetrics spans_total\nhelp top\n', '-o', 'json');
-  expect(JSON.parse(failed.stdout.split('\n')[0]!).lines).not.toEqual([]);
+  const failed = await type(
+    'inspct ticker\nmetrics spans_total\ninspect nobody\nhelp top\n',
+    '-o',
+    'json',
+  );
+  expect(failed.stdout.split('\n', 2).map((line) => JSON.parse(line))).toEqual([
+    { lines: expect.arrayContaining([expect.stringContaining('spans_total')]) },
+    { ok: false, error: 'no actor nobody' },
+  ]);
   expect(failed).toMatchObject({
     code: 1,
     stderr: 'unknown command inspct; did you mean inspect?\n',
