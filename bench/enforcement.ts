@@ -14,6 +14,7 @@ import { iptablesBackend } from '#actors/enforcer/backends/iptables/backend.ts';
 import { nftablesBackend } from '#actors/enforcer/backends/nftables/backend.ts';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
 import type { PolicyRule } from '#proto/policy.ts';
+import { plainArguments } from './kit/arguments.ts';
 import { oneByOne } from './kit/one-by-one.ts';
 import { provenance } from './kit/provenance.ts';
 
@@ -21,7 +22,7 @@ import { provenance } from './kit/provenance.ts';
 const BATCH = 256;
 const SINGLES = 100;
 const TTL_MS = 3_600_000;
-const count = Number(process.argv[2] ?? 10_000);
+const count = Number(plainArguments()[0] ?? 10_000);
 const netns = `cmbench${process.pid}`;
 const now = (): number => Date.now();
 const options: FirewallOptions = { failsafe: [], netns, timeoutMs: 120_000, now };

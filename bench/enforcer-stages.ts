@@ -24,11 +24,12 @@ import { controlClaim, verifyControl } from '#proto/wire/control.ts';
 import { policyUpdateWire } from '#proto/wire/policy-update.ts';
 import { keys } from '#test/kit/chain/chain-genesis.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { plainArguments } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { benchGenesis, MIXES, provenPolicies } from './kit/proven-policies.ts';
 import { provenance } from './kit/provenance.ts';
 
-const count = Number(process.argv[2] ?? 4000);
+const count = Number(plainArguments()[0] ?? 4000);
 const BATCH = 512;
 const genesis = benchGenesis(Date.now() - 60_000);
 const committee = genesisCommittee(genesis, crypto);

@@ -23,6 +23,7 @@ import { encodeRecords } from '#runtime/bus/record.ts';
 import { actor, testSystem } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { ACKED, counterBytes, FREE, NOT_APPLIED, openCounter } from './fixtures/policy-bus.ts';
+import { plainArguments } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { oneByOne } from './kit/one-by-one.ts';
 import { threadCpuUs } from './kit/proc.ts';
@@ -32,7 +33,7 @@ import { provenance } from './kit/provenance.ts';
 const SINGLES = 100;
 /** Between two that come alone. */
 const PAUSE_MS = 30;
-const countMax = Number(process.argv[2] ?? 20_000);
+const countMax = Number(plainArguments()[0] ?? 20_000);
 const wanted = process.argv[3]?.split(',').map(Number);
 if (wanted?.some((k) => MIXES[k] === undefined)) {
   console.error(`no such mix in ${process.argv[3]}: 0 to ${MIXES.length - 1}, with commas between`);

@@ -10,11 +10,12 @@
 import { KINDS } from '#test/integration/firewall/backends.ts';
 import { beginDownload, type Cell, measureRow, ROWS } from '#test/kit/harm/matrix.ts';
 import { harmScene } from '#test/kit/harm/scene.ts';
+import { plainArguments } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
 
 const RATES = [300, 1000, 5000, 20_000] as const;
-const given = process.argv.slice(2).map(Number);
+const given = plainArguments().map(Number);
 if (given.some((rate) => !(rate > 0 && rate <= 20_000))) {
   console.error('packets a second are numbers from 1 to 20000');
   process.exit(2);

@@ -9,6 +9,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ownPorts } from '#test/kit/node/local-node.ts';
 import { NODE, temporaryFolder } from '#test/kit/node/processes.ts';
+import { plainArguments } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { peakMiB, residentMiB } from './kit/proc.ts';
 import { provenance } from './kit/provenance.ts';
@@ -16,7 +17,7 @@ import { onTerminal } from './kit/screen.ts';
 
 const STEP_MINUTES = 5;
 
-const minutes = Number(process.argv[2] ?? 30);
+const minutes = Number(plainArguments()[0] ?? 30);
 if (!(minutes >= STEP_MINUTES)) throw new Error(`give ${STEP_MINUTES} minutes or more`);
 const folder = temporaryFolder('cybermesh-memory-');
 const sets = (await ownPorts()).set.flatMap((one) => ['--set', one]);

@@ -17,9 +17,10 @@ import { type Batch, captureReader } from '#actors/telemetry/capture/reader.ts';
 import { type SyntheticConfig, config as telemetry } from '#actors/telemetry/config.ts';
 import { generator } from '#actors/telemetry/synthetic/generator.ts';
 import { BATCH_MAX, recordsOf, WINDOWS_MAX } from '#proto/flow-batch.ts';
+import { plainArguments } from './kit/arguments.ts';
 
 const CHUNK_BYTES = 1 << 18;
-const [file, secondsText = '5'] = process.argv.slice(2);
+const [file, secondsText = '5'] = plainArguments();
 const seconds = Number(secondsText);
 
 const parse = (bytes: Uint8Array): Batch[] => {

@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline';
 import { ROOT } from '#test/kit/node/processes.ts';
 import { postgresServer } from '#test/kit/servers/postgres.ts';
 import { fillFlowTable } from '#test/kit/traffic/flow-table.ts';
+import { argumentsOf } from './kit/arguments.ts';
 
 const STEP = 100_000;
 const SAMPLE_MS = 500;
@@ -64,4 +65,9 @@ const main = async (rows: number): Promise<void> => {
   }
 };
 
-await main(Number(process.argv[2] ?? 2_500_000));
+// The result is JSON with or without `-o json`.
+const { positionals } = argumentsOf({
+  options: { output: { type: 'string', short: 'o' } },
+  allowPositionals: true,
+});
+await main(Number(positionals[0] ?? 2_500_000));

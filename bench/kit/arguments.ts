@@ -18,3 +18,11 @@ export const argumentsOf = <T extends ParseArgsConfig>(
     process.exit(2);
   }
 };
+
+/** The arguments of a benchmark that has no options. It refuses `-o json`, which `node runtime bench` passes on. */
+export const plainArguments = (): string[] => {
+  const words = process.argv.slice(2);
+  if (!words.some((word) => word.startsWith('-'))) return words;
+  console.error('this benchmark takes no options, and prints only text');
+  process.exit(2);
+};

@@ -69,6 +69,14 @@ test('an option that a benchmark does not have is refused in one line', () => {
   expect(ran.stderr).toBe("Unknown option '--against'; the options are --rounds, -o\n");
 });
 
+test('a benchmark that prints only text refuses -o json, and does not take it for its argument', () => {
+  const bench = path.join(import.meta.dirname, '../../../bench');
+  const ran = spawnSync(process.execPath, [path.join(bench, 'meter.ts'), '-o', 'json'], {
+    encoding: 'utf8',
+  });
+  expect(ran).toMatchObject({ status: 2, stderr: expect.stringContaining('prints only text') });
+});
+
 test('an unknown name is refused with the nearest one', async () => {
   const { code, err } = await run(['quik']);
   expect(code).toBe(2);
