@@ -3,9 +3,10 @@ import { MASK, shownFile } from '#proto/secret-file.ts';
 
 export { MASK };
 
-const SECRET = /password|passphrase|secret|token|privatekey|credential|apikey/i;
+const SECRET =
+  /password|passwd|passphrase|secret|token|privatekey|credential|apikey|authorization$|cookie$/i;
 
-/** True for the name of a setting whose value is a secret. */
+/** True for the name of a setting, a field or an HTTP header whose value is a secret. */
 export const isSecret = (name: string): boolean => SECRET.test(name.replaceAll(/[-_]/g, ''));
 
 /**

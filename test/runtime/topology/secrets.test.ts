@@ -24,6 +24,12 @@ test.each([
   expect(withoutSecrets(text)).not.toContain('hunter2');
 });
 
+test.each(['Authorization', 'proxy-authorization', 'cookie', 'Set-Cookie', 'db_passwd'])(
+  'a field named %s is masked, as in the headers of a request that an actor was given',
+  (name) =>
+    expect(redact({ headers: { [name]: 'hunter2' } })).toEqual({ headers: { [name]: '***' } }),
+);
+
 test('the long name of a metric is not taken for a token', () => {
   const text = 'cybermesh_ensemble_threshold_lateral_movement_ratio is Low';
   expect(withoutSecrets(text)).toBe(text);
