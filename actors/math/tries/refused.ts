@@ -3,15 +3,22 @@
  * rejects many external hosts and accepts hardly any.
  */
 
-import { WINDOW } from '#proto/flow-batch.ts';
+import { F, FLOW, flowHandshake, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
+import { digitsAt } from '#proto/known-addresses.ts';
 import { type Lru, newLru, peek } from '#proto/lru.ts';
+import { isInternalAt } from '#proto/private-networks.ts';
 import { isInternal, isPeerInternal } from '#proto/window.ts';
 import type { Contact } from '../habits/contact.ts';
 import { addRefusals, type Refusals } from './refusals.ts';
 
 /** The logins that one server rejected within an hour, and the external hosts that connected to that port. */
-type Besieged = Refusals & { readonly callers: Set<string>; sessions: number };
+type Besieged = Refusals & {
+  readonly callers: Set<string>;
+  sessions: number;
+  /** Connections of internal hosts to that port that were small enough to be rejected logins. */
+  internalSessions: number;
+};
 
 export type Refused = {
   readonly servers: Lru<string, Besieged>;
@@ -33,6 +40,28 @@ export const callLogin = (refused: Refused, { source, target, toPort, endedS }: 
   if (endedS - besieged.sinceS > HOUR_S) return;
   besieged.sessions += 1;
   if (besieged.callers.size < CALLERS_KEPT) besieged.callers.add(source);
+};
+
+/** The largest rejection is that of remote desktop. */
+const REJECTION_BYTES_MAX = 8_192;
+/** One SSH session counts as up to three failed logins. */
+const LOGINS_PER_SESSION_MAX = 3;
+
+/** Takes any TCP flow. A client that fails less than twice a minute has no window, so only its flows show it. */
+export const callFromInside = (
+  refused: Refused,
+  home: HomeNetworks,
+  columns: DataView,
+  row: number,
+  vectors: Float32Array,
+): void => {
+  if (flowHandshake(columns, row) !== 'complete') return;
+  const serverAt = row * FLOW.size + FLOW.offset.destination;
+  if (!isInternalAt(home, columns, row * FLOW.size + FLOW.offset.source, serverAt)) return;
+  const vector = vectorAt(vectors, row);
+  if (vector[F.totlen_fwd_pkts] === 0 || vector[F.totlen_bwd_pkts]! > REJECTION_BYTES_MAX) return;
+  const besieged = peek(refused.servers, digitsAt(columns, serverAt));
+  if (besieged?.port === FLOW.get.destinationPort(columns, row)) besieged.internalSessions += 1;
 };
 
 const { get } = WINDOW;
@@ -61,14 +90,16 @@ export const besiege = (
   if (get.datagramLogins(view, row) === 1) return undefined;
   const limits = { withinS: HOUR_S, hostsMax };
   const besieged = addRefusals(refused.servers, view, row, limits, (first) => ({
-    ...{ ...first, callers: new Set<string>(), sessions: 0 },
+    ...{ ...first, callers: new Set<string>(), sessions: 0, internalSessions: 0 },
   }));
   if (besieged === undefined) return undefined;
   const logins = Math.floor(besieged.refused);
   const callers = besieged.callers.size;
   if (logins < HERD_LOGINS || callers < HERD_MIN) return undefined;
   if (logins < REFUSED_SHARE_MIN * besieged.sessions) return undefined;
-  // If the rejected logins may be those of the busiest, internal client, they are left to the detectors that name a single source.
-  const failsInside = (refused.internalS.get(besieged.port) ?? 0) >= besieged.sinceS;
+  // If the busiest client is internal, and the rejected logins may be internal too, they are left to the detectors that name a single source.
+  const failsInside =
+    (refused.internalS.get(besieged.port) ?? 0) >= besieged.sinceS ||
+    LOGINS_PER_SESSION_MAX * besieged.internalSessions >= logins;
   return failsInside && isPeerInternal(view, row, home) ? undefined : { logins, callers };
 };

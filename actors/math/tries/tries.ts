@@ -30,6 +30,7 @@ import { type InVain, newInVain, PORTS_IN_VAIN, tryPort } from './in-vain.ts';
 import { LOOKED_AT, type Looks, look, newLooks } from './looks.ts';
 import {
   besiege,
+  callFromInside,
   callLogin,
   HERD_LOGINS,
   HERD_MIN,
@@ -152,6 +153,7 @@ const judgeFlows = (tries: Tries, known: Known, batch: Batch): Accusation[] => {
       accusations.push({ subject, ...accused('port_scan', 'both', reasons) });
       continue;
     }
+    callFromInside(tries.refused, known.home.named, columns, subject, vectors);
     if (!isOfInterest(known, columns, subject)) continue;
     const contact = contactOf(columns, subject, vectors);
     const judged = contact && judgeContact(tries, known, contact);

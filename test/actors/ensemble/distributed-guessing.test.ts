@@ -50,16 +50,25 @@ test("a busy internal client does not hide a botnet's guesses", async () => {
   expect(await judged(({ inside }) => inside(77), botnet)).toEqual(['brute_force many none']);
 });
 
-test('internal clients with an outdated password do not make a botnet of the visitors', async () => {
-  const outdated = (scene: Scene, atUs: number, k: number): void => {
-    fail(scene, scene.inside(80 + (k % 3)), atUs);
-    if (k % 3 !== 0) return;
-    const line = talk(scene, { client: scene.outside(), server: scene.inside(2), port: 21, atUs });
-    line.open();
-    line.say('server', 20, '220 ');
-    line.say('client', 14, 'USER a');
-    line.say('server', 20, '230 ');
-    line.close('client');
-  };
-  expect(await judged(({ inside }) => inside(77), outdated)).toEqual([]);
-});
+// Each of 30 clients fails too seldom to get a window of its own.
+test.each([3, 30])(
+  '%i internal clients with an outdated password make no botnet of the visitors',
+  async (clients) => {
+    const outdated = (scene: Scene, atUs: number, k: number): void => {
+      fail(scene, scene.inside(80 + (k % clients)), atUs);
+      if (k % 3 !== 0) return;
+      const line = talk(scene, {
+        client: scene.outside(),
+        server: scene.inside(2),
+        port: 21,
+        atUs,
+      });
+      line.open();
+      line.say('server', 20, '220 ');
+      line.say('client', 14, 'USER a');
+      line.say('server', 20, '230 ');
+      line.close('client');
+    };
+    expect(await judged(({ inside }) => inside(77), outdated)).toEqual([]);
+  },
+);
