@@ -169,7 +169,9 @@ const ask = (
   const hash = view.getUint32(at + P.nameHash, true);
   const bytes = view.getUint8(at + P.nameBytes);
   const isSame = slab[base + S.domainHead] === head && slab[base + S.domainTail] === tail;
-  if (isSame ? slab[base + S.nameHash] === hash : bytes < slab[base + S.nameBytes]!) return;
+  const keptBytes = slab[base + S.nameBytes]!;
+  // The kept domain wins a tie, because domains that take turns with equally long names would otherwise never add up.
+  if (isSame ? slab[base + S.nameHash] === hash : keptBytes > 0 && bytes <= keptBytes) return;
   if (!isSame) slab[base + S.nameBytes] = 0;
   slab[base + S.domainHead] = head;
   slab[base + S.domainTail] = tail;
