@@ -1,6 +1,8 @@
 /** Hosts that have hundreds of attempts on their way at any moment, such as a recursive resolver. */
 import { expect, test } from 'vitest';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { threatsOf } from '#test/kit/traffic/staged.ts';
+import { TCP } from '#test/lab/packet.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { ask, talk } from '#test/lab/talk.ts';
 
@@ -46,4 +48,15 @@ test('a burst of probes that stay unanswered is a scan, also if its sender is si
 
 test('answers are not taken for a reflection when the table of conversations is full', async () => {
   expect(await threatsOf(resolving(4_000, 25, 300))).toEqual([]);
+});
+
+test('a fast loop over the same dead hosts is a scan, although its newest attempts are always fresh', async () => {
+  const make = (scene: Scene): void => {
+    for (let k = 0; k < 600; k += 1) {
+      const ends = { from: scene.inside(3), to: scene.inside(10 + (k % 50)), toPort: 445 };
+      const probe = { protocol: TCP, flags: TCP_FLAG.syn, fromPort: 40_000 + k };
+      scene.packets.push({ ...ends, ...probe, timeUs: scene.beganUs + k * 4_000 });
+    }
+  };
+  expect(await threatsOf(make)).toEqual(['port_scan']);
 });
