@@ -3,10 +3,10 @@ import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
 import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { E, STATE } from './conversation.ts';
-import { type Host, isRepeatedFailure, markFailure, unmarkFailure } from './host.ts';
+import { type Host, markFailure, unmarkFailure } from './host.ts';
 import { isCalledByName } from './named-places.ts';
 import { isHalfOfOrdinary, isUnheard } from './one-way.ts';
-import { addAttempt, addFresh } from './round-trips.ts';
+import { addFresh } from './round-trips.ts';
 import { isToSearcher } from './searches.ts';
 import { hashOfPort, type Segment } from './segment.ts';
 import { mix, pair } from './sketch.ts';
@@ -334,13 +334,9 @@ export const countFailure = (
       if (protocol === TCP && isOfUse(windows, host.hash, port)) return;
       if (isAmongSharers(windows, view, turn, host.hash, port)) return;
     }
-    const portHash = hashOfTried(protocol, port);
-    const isRepeated = isRepeatedFailure(host, peerHash, portHash, second);
-    markFailure(host, peerHash, portHash, protocol === TCP, second);
+    markFailure(host, peerHash, hashOfTried(protocol, port), protocol === TCP, second);
     // A flow is reported after it has ended, so no answer is still pending.
-    if (windows.isOfFlows) return;
-    if (turn.refused) addFresh(host, windows.moment.timeUs, -1);
-    else addAttempt(host, windows.moment.timeUs, isRepeated);
+    if (!windows.isOfFlows) addFresh(host, windows.moment.timeUs, turn.refused ? -1 : 1);
   } else if (
     isSuccess(turn, protocol) ||
     isPassedCheck(turn) ||

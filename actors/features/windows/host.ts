@@ -28,7 +28,6 @@ import {
   type Histogram,
   keptAfter,
   mark,
-  markedIn,
   pair,
   unmark,
 } from './sketch.ts';
@@ -228,7 +227,6 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     variedSecond: 0,
     fresh: FRACTION,
     freshUs: FRACTION,
-    newFailureUs: FRACTION,
     botSecond: 0,
     botPagesLeft: 0,
     botConnectionsLeft: 0,
@@ -267,7 +265,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetAnswerSizes(host);
   forgetVisits(host);
   host.datagramLoginSecond = host.strangerSecond = host.firstRefusal = host.typosDue = 0;
-  host.botSecond = host.fresh = host.freshUs = host.newFailureUs = 0;
+  host.botSecond = host.fresh = host.freshUs = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
   host.refused.fill(0);
   host.refusedNext = host.usualRepeats = host.usualSecond = 0;
@@ -322,14 +320,6 @@ export const markFailure = (
   mark(words, FAILED_TCP_PAIRS, pairHash, second, wordsAt);
   mark(words, FAILED_TCP_PORTS, portHash, second, wordsAt);
 };
-
-/** Whether the same attempt is already counted as failed, from this second or the one before. */
-export const isRepeatedFailure = (
-  { words, wordsAt }: Host,
-  peerHash: number,
-  portHash: number,
-  second: number,
-): boolean => markedIn(words, FAILED_PAIRS, pair(peerHash, portHash), wordsAt) >= second - 1;
 
 /** Withdraws a failure, because the attempt was answered after all. */
 export const unmarkFailure = (

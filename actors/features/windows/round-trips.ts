@@ -7,12 +7,7 @@
 const ROUND_TRIP_US = 250_000;
 
 /** The faded count, as it was at `freshUs`: of the SYNs that a destination got, or of the attempts that a source made. */
-export type FreshAttempts = {
-  fresh: number;
-  freshUs: number;
-  /** When a source last made an attempt that did not repeat a failed one. */
-  newFailureUs: number;
-};
+export type FreshAttempts = { fresh: number; freshUs: number };
 
 export const freshAt = ({ fresh, freshUs }: FreshAttempts, timeUs: number): number =>
   fresh === 0 ? 0 : fresh * Math.exp(Math.min(0, freshUs - timeUs) / ROUND_TRIP_US);
@@ -21,13 +16,4 @@ export const freshAt = ({ fresh, freshUs }: FreshAttempts, timeUs: number): numb
 export const addFresh = (host: FreshAttempts, timeUs: number, count: 1 | -1): void => {
   host.fresh = Math.max(0, freshAt(host, timeUs) + count);
   host.freshUs = Math.max(host.freshUs, timeUs);
-};
-
-/**
- * Adds an attempt of a source. If it has only repeated itself for a round trip, all its peers have had time to answer. Further repeats
- * are then not fresh, or a fast loop over the same hosts would never count as failed.
- */
-export const addAttempt = (host: FreshAttempts, timeUs: number, isRepeated: boolean): void => {
-  if (!isRepeated) host.newFailureUs = timeUs;
-  if (timeUs - host.newFailureUs <= ROUND_TRIP_US) addFresh(host, timeUs, 1);
 };

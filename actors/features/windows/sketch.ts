@@ -102,10 +102,6 @@ export const mark = (
   words[place] = stamp;
 };
 
-/** The second in which the slot of this item was last hit; 0 if never. */
-export const markedIn = (words: Uint32Array, items: Distinct, hash: number, from = 0): number =>
-  words[from + items.at + COUNTED_S + (hash & (items.slots - 1))]!;
-
 /** Removes an item whose attempt was answered. Other items in the same slot are removed too. */
 export const unmark = (words: Uint32Array, items: Distinct, hash: number, from = 0): void => {
   const counts = from + items.at;

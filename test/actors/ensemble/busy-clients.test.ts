@@ -50,13 +50,13 @@ test('answers are not taken for a reflection when the table of conversations is 
   expect(await threatsOf(resolving(4_000, 25, 300))).toEqual([]);
 });
 
-test('a fast loop over the same dead hosts is a scan, although its newest attempts are always fresh', async () => {
+test('a service that reconnects to its dead back ends five times a second is no scanner', async () => {
   const make = (scene: Scene): void => {
     for (let k = 0; k < 600; k += 1) {
-      const ends = { from: scene.inside(3), to: scene.inside(10 + (k % 50)), toPort: 445 };
-      const probe = { protocol: TCP, flags: TCP_FLAG.syn, fromPort: 40_000 + k };
-      scene.packets.push({ ...ends, ...probe, timeUs: scene.beganUs + k * 4_000 });
+      const ends = { from: scene.inside(3), to: scene.inside(10 + (k % 50)), toPort: 9_042 };
+      const attempt = { protocol: TCP, flags: TCP_FLAG.syn, fromPort: 40_000 + k };
+      scene.packets.push({ ...ends, ...attempt, timeUs: scene.beganUs + k * 4_000 });
     }
   };
-  expect(await threatsOf(make)).toEqual(['port_scan']);
+  expect(await threatsOf(make)).toEqual([]);
 });
