@@ -13,6 +13,7 @@ import {
   RETRY_WEIGHT,
 } from './acquaintances.ts';
 import { E } from './conversation.ts';
+import { isMutualStream, noteCounterpart } from './counterparts.ts';
 import { C, plus } from './counters.ts';
 import { areKnownPeers, hasCalled, isServed, TFTP } from './failures.ts';
 import type { Host } from './host.ts';
@@ -86,10 +87,10 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
     return -before;
   }
   if (!turn.unanswered) return 0;
+  noteCounterpart(windows, turn);
+  const isWanted = isStreamUnderWay(windows, view, turn) || isMutualStream(windows);
   // A stream keeps its lowest weight, because it may last for days and the reason for that weight expires after an hour.
-  const lightest = isStreamUnderWay(windows, view, turn)
-    ? CALLED_WEIGHT
-    : weights[turn.at + E.lightest] || 1;
+  const lightest = isWanted ? CALLED_WEIGHT : weights[turn.at + E.lightest] || 1;
   const weight = Math.min(weightOfEnds(windows, view, turn), lightest);
   weights[turn.at + E.lightest] = weight;
   weights[at] = before + weight;

@@ -3,6 +3,7 @@ import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
 import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { E, STATE } from './conversation.ts';
+import { isMutualAttempt } from './counterparts.ts';
 import { type Host, markFailure, unmarkFailure } from './host.ts';
 import { isCalledByName } from './named-places.ts';
 import { isHalfOfOrdinary, isUnheard } from './one-way.ts';
@@ -310,6 +311,10 @@ const expectsNoAnswer = ({ collectorPorts, segment: p }: Windows, view: DataView
 const goesOnUnheard = ({ border, segment }: Windows, view: DataView, turn: Turn): boolean =>
   turn.engaged && isUnheard(border, segment, view);
 
+/** Withdraws the failure of the host that has received the current datagram, which has made the same attempt in return. */
+export const withdrawAttempt = ({ segment: p }: Windows, host: Host): void =>
+  unmarkFailure(host, p.sourceHash, hashOfTried(UDP, p.destinationPort), false);
+
 /**
  * An attempt counts as failed until it succeeds. If the same attempt has succeeded within the last hour, the failure is an outage: a
  * monitor keeps polling all its hosts when a switch fails. The same applies while the Internet uplink is down (`isCut`), but
@@ -326,6 +331,7 @@ export const countFailure = (
 ): void => {
   const { second, protocol } = windows.segment;
   if (turn.attempt && (isExcused(windows, view, host) || expectsNoAnswer(windows, view))) return;
+  if (isMutualAttempt(windows, turn)) return;
   if (turn.attempt || turn.refused) {
     if (isCut || turn.isRoutine || isServed(windows, turn, peerHash, port)) return;
     if (isCalledByName(windows, view, turn)) return;

@@ -6,6 +6,7 @@ import { handshakeTurns, isBare } from './bare-sessions.ts';
 import { countBot } from './bots.ts';
 import { follow } from './connections.ts';
 import { countService } from './coping.ts';
+import { isMutualAttempt } from './counterparts.ts';
 import { C, plus } from './counters.ts';
 import { countCrafted } from './crafted.ts';
 import { isAmplified, takeBackReflection, weighDatagram } from './datagrams.ts';
@@ -19,6 +20,7 @@ import {
   noteService,
   noteSharer,
   noteUnprovenCall,
+  withdrawAttempt,
 } from './failures.ts';
 import { countFragment, expectFragments } from './fragments.ts';
 import { followTransfers } from './ftp-transfers.ts';
@@ -294,6 +296,10 @@ const converse = (
   watchBorder(windows.border, p, turn, view);
   if (p.protocol === UDP) {
     turn.unheard = weighDatagram(windows, view, turn);
+    if (isMutualAttempt(windows, turn)) {
+      const peer = open(windows, 'source', p.destinationHash, view, p.destinationAt);
+      if (peer !== undefined) withdrawAttempt(windows, peer);
+    }
     noteFileWish(windows);
     if (isGroup(view, p.destinationAt)) noteSearch(windows);
     if (isAnswer(view, row)) noteNames(windows);

@@ -11,8 +11,9 @@ export type Known = {
   readonly ownServices: Acquaintances;
   readonly ownCalls: Acquaintances;
   readonly lostNames: Acquaintances;
-  /** These are not saved, because a search is soon over. */
+  /** These two are not saved, because their entries last only a minute or two. */
   readonly searches: Acquaintances;
+  readonly counterparts: Acquaintances;
   readonly routines: Routines;
   readonly second: number;
 };
@@ -37,7 +38,9 @@ const acquaintancesOf = ({
   ownServices,
   ownCalls,
   searches,
-}: Known) => [acquaintances, services, lostNames, ownServices, ownCalls, searches] as const;
+  counterparts,
+}: Known) =>
+  [acquaintances, services, lostNames, ownServices, ownCalls, searches, counterparts] as const;
 
 /** The tables in the order in which they are saved. Older files lack the last one or two. */
 const tablesOf = ({

@@ -86,6 +86,8 @@ export type Windows = {
   readonly lostNames: Acquaintances;
   /** Ports that have sent to a multicast group. Many programs use a new one each time, which would crowd out `services`. */
   readonly searches: Acquaintances;
+  /** Unanswered datagrams, by their hosts and port. A spoofed flood replaces them all, so they have their own table. */
+  readonly counterparts: Acquaintances;
   readonly routines: Routines;
   readonly fragments: Fragments;
   readonly uplinks: Uplinks;
@@ -143,6 +145,7 @@ export const createWindows = (settings: WindowSettings, home?: HomeNetworks): Wi
     ownCalls: newAcquaintances(4),
     lostNames: newAcquaintances(),
     searches: newAcquaintances(),
+    counterparts: newAcquaintances(),
     routines: newRoutines(),
     fragments: newFragments(),
     uplinks: newUplinks(),
