@@ -171,6 +171,8 @@ export const PACKET_MARK = {
   homePage: 0x10,
   /** An HTTP response with an HTML page. */
   page: 0x20,
+  /** An HTTP request that opens a WebSocket. Only responses have the other meaning of this bit. */
+  webSocket: 0x20,
   /** An HTTP request asks for dozens of ranges, is full of junk or is sent header by header; or a later fragment is invalid. */
   parts: 0x40,
   /** An HTTP request that a proxy has forwarded. */

@@ -71,6 +71,8 @@ export const E = {
   smallest: 10,
   /** HTTP and TLS reuse the word for a request in the SYN that has not counted yet (fast-open.ts). */
   early: 10,
+  /** HTTP also reuses it for a request that opens a WebSocket (web-sockets.ts). */
+  upgrade: 10,
   /** Hash of the newest web request. */
   request: 11,
   /** SSH reuses the word for the server's shortest encrypted response of several segments; 0 = none yet. */

@@ -43,7 +43,7 @@ export type Segment = {
   /** The TCP or UDP header is truncated. */
   isCut: boolean;
   asksHome: boolean;
-  /** The PACKET_MARK bits `page`, `parts`, and `passedOn` or `failure`. */
+  /** The PACKET_MARK bits `page` or `webSocket`, `parts`, and `passedOn` or `failure`. */
   webMarks: number;
   second: number;
 };

@@ -8,6 +8,7 @@ import type { Segment } from './segment.ts';
 import { heedAnswer, heedGap } from './ssh-logins.ts';
 import { heedWait } from './stalls.ts';
 import { CONTROL_BYTES_MAX } from './turn.ts';
+import { heedUpgrade, isUpgrading } from './web-sockets.ts';
 
 const { syn, ack, rst, fin } = TCP_FLAG;
 
@@ -258,13 +259,13 @@ const PREAMBLE_BYTES_MAX = 4_096;
 const FAILURE_S = 1;
 
 /** Measures how long the client has waited for the responder's payload `p`, which is not counted yet. */
-const measureWait = ({ turn, words }: Connections, at: number, p: Segment): void => {
+const measureWait = (table: Connections, at: number, p: Segment): void => {
+  const { turn, words } = table;
   const before = words[at + E.answered]!;
   const isContent = before <= PREAMBLE_BYTES_MAX && p.payloadBytes > CONTROL_BYTES_MAX;
   if (before === 0 || isContent) turn.waitedSeconds = turn.idleSeconds;
-  if (p.speech === SPEECH.webAnswer && (p.webMarks & PACKET_MARK.failure) !== 0) {
-    turn.waitedSeconds += FAILURE_S;
-  }
+  const isFailure = p.speech === SPEECH.webAnswer && (p.webMarks & PACKET_MARK.failure) !== 0;
+  if (isFailure && !isUpgrading(table, at)) turn.waitedSeconds += FAILURE_S;
 };
 
 /** Follows the payload of both sides, to find requests and refused logins. */
@@ -287,6 +288,7 @@ const listen = (table: Connections, at: number, p: Segment): void => {
     if (p.speech === SPEECH.webRequest) {
       if ((p.webMarks & PACKET_MARK.parts) !== 0) turn.stalled = true;
       if ((p.webMarks & PACKET_MARK.passedOn) !== 0) turn.pages = -1;
+      heedUpgrade(table, at, p);
       table.words[at + E.request] = p.nameHash;
       table.words[at + E.login] = 0;
     }
@@ -301,7 +303,7 @@ const listen = (table: Connections, at: number, p: Segment): void => {
   const isTurn = table.words[at + E.answered] === 0;
   measureWait(table, at, p);
   const isOfProxy = table.words[at + E.answerBytes] === PROXY_BYTES;
-  if ((p.webMarks & PACKET_MARK.page) !== 0) turn.pages = 1;
+  if ((p.webMarks & PACKET_MARK.page) !== 0 && !isUpgrading(table, at)) turn.pages = 1;
   if (table.words[at + E.speech] === SPEECH.ssh) heedAnswer(table, at, p.payloadBytes);
   table.words[at + E.answered] = table.words[at + E.answered]! + p.payloadBytes;
   table.words[at + E.answerBytes] = table.words[at + E.answerBytes]! + p.payloadBytes;

@@ -72,12 +72,13 @@ const bit = (is: boolean, bits: number): number => (is ? bits : 0);
 /** `login` is the hash of the request's credentials, or 0. */
 const bitsOf = (request: Words, answer: Words, login: number): number => {
   const isBack = answer.nameHash !== 0 && answer.nameHash === request.nameHash;
+  const isWebSocket = (request.marks & PACKET_MARK.webSocket) !== 0;
   const isForm = login !== 0 && (login & LOGIN_IN_HEADER) === 0;
   return (
     EXCHANGE.web |
     bit((request.marks & PACKET_MARK.homePage) !== 0, EXCHANGE.homePage) |
     bit((request.marks & PACKET_MARK.passedOn) !== 0, EXCHANGE.passedOn) |
-    bit((answer.marks & PACKET_MARK.page) !== 0, EXCHANGE.page) |
+    bit((answer.marks & PACKET_MARK.page) !== 0 && !isWebSocket, EXCHANGE.page) |
     bit(answer.speech === SPEECH.webError, EXCHANGE.missing) |
     bit(answer.nameHash === SENT_TO_LOGIN && login === 0, EXCHANGE.sentToLogin) |
     bit(isForm && (answer.clientHash !== 0 || isBack), EXCHANGE.refusedForm) |

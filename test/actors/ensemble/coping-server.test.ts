@@ -109,3 +109,31 @@ test.each<[string, string, (scene: Scene) => void]>([
 ])('a client that keeps repeating %s: %s', async (_, action, make) => {
   expect(await actionsOf(make)).toEqual([action]);
 });
+
+const UPGRADE = 'Upgrade: websocket\r\n';
+const BAD_GATEWAY = 'HTTP/1.1 502 Bad Gateway\r\nContent-Type: text/html\r\n';
+
+/** After a quiet time, the clients behind one address reconnect so many times a second in all. */
+const reconnecting =
+  (request: string, perSecond: number, waitMs: number) =>
+  (scene: Scene): void => {
+    for (let k = -VISITS; k < 12 * perSecond; k += 1) {
+      const ends = { client: STRANGER, clientPort: 20_000 + k, server: scene.inside(2), port: 80 };
+      const atUs = scene.beganUs + (k * 1e6) / (k < 0 ? 3 : perSecond);
+      const line = talk(scene, { ...ends, tripUs: 500, atUs });
+      line.open();
+      line.say('client', 220, request);
+      after(k < 0 ? 5 : waitMs, k < 0 ? OK : BAD_GATEWAY)(line, k);
+      line.close('client');
+    }
+  };
+
+test.each<[string, number, number, readonly string[]]>([
+  [`GET /live HTTP/1.1\r\n${UPGRADE}`, 40, 2, []],
+  [`GET / HTTP/1.1\r\n${UPGRADE}`, 40, 2, []],
+  [`GET /live HTTP/1.1\r\n${UPGRADE}`, 300, 2, ['rate_limit']],
+  [`GET /live HTTP/1.1\r\n${UPGRADE}`, 300, 400, ['drop']],
+  ['GET /live HTTP/1.1\r\n', 300, 2, ['drop']],
+])('%j, %d times a second, fails after %d ms: %j', async (request, perSecond, waitMs, actions) => {
+  expect(await actionsOf(reconnecting(request, perSecond, waitMs))).toEqual(actions);
+});
