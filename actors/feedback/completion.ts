@@ -16,6 +16,13 @@ const isSettled = ({ drained, busCaughtUp, ledger }: State): boolean =>
   unacked(ledger) === 0 &&
   unseenPolicies(ledger) === 0;
 
+/** Only a source of this node ends its run. A center goes on serving the other sites when one of them has read its recording. */
+export const noteEnd = (state: State, fx: Fx): void => {
+  if (!state.endedAt.has(state.node)) return;
+  state.drained = true;
+  fx.after(0, { kind: 'sweep' }, 'sweep');
+};
+
 /** The first log line comes this long after the source has ended. The time doubles for each further line. */
 const TELL_FIRST_MS = 30_000;
 

@@ -11,21 +11,13 @@ import type { Answered, Core } from '#runtime/actor.ts';
 import { bus } from '#runtime/bus/protocol.ts';
 import { newReading, readOn, received, recognized, saved, saveNow } from '#runtime/bus/reading.ts';
 import { resumeAt } from '#runtime/bus/resuming.ts';
-import { completeIfSettled, onProjector, tellOpen } from './completion.ts';
+import { completeIfSettled, noteEnd, onProjector, tellOpen } from './completion.ts';
 import type { FeedbackConfig } from './config.ts';
 import { applyDeadlines, ENDS_DEADLINE_MS, onBacklog } from './deadlines.ts';
 import { finish, newLedger, settle, takeChanges, unacked } from './ledger.ts';
 import { learning } from './protocol.ts';
 import { hear, recall } from './records.ts';
-import {
-  type Commands,
-  type Fx,
-  HEARD,
-  type HeardTopic,
-  type Opened,
-  type Self,
-  type State,
-} from './state.ts';
+import { type Commands, type Fx, HEARD, type HeardTopic, type Self, type State } from './state.ts';
 
 const DRAINED_SWEEP_MS = 100;
 const KEEP_HEIGHTS = 64;
@@ -53,7 +45,12 @@ const showLevels = (state: State, fx: Fx): void => {
   if (acceptance !== null) fx.gauge('acceptance', acceptance);
 };
 
-const opened = (state: State, message: Opened, fx: Fx, atMs: number): void => {
+const opened = (
+  state: State,
+  message: Extract<Self, { kind: 'opened' }>,
+  fx: Fx,
+  atMs: number,
+): void => {
   const { ledger } = state;
   for (const anomaly of message.open) ledger.open.set(anomaly.id, anomaly);
   for (const entry of message.heights) ledger.heights.set(entry.height, entry);
@@ -69,6 +66,8 @@ const opened = (state: State, message: Opened, fx: Fx, atMs: number): void => {
     pollTopic(state, topic, fx);
   }
   fx.after(state.config.sweepMs, { kind: 'sweep' }, 'sweep');
+  state.node = message.node;
+  noteEnd(state, fx);
   fx.register(learning);
   showLevels(state, fx);
   fx.signal({ kind: 'ready' });
@@ -159,8 +158,8 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
     case 'detected':
       return remember(state, message);
     case 'drained':
-      state.drained = true;
-      return fx.after(0, { kind: 'sweep' }, 'sweep');
+      state.endedAt.add(message.node);
+      return noteEnd(state, fx);
     case 'opened':
       return opened(state, message, fx, atMs);
     case 'recognized':
@@ -232,6 +231,8 @@ export const createCore = (crypto: Crypto): Core<FeedbackConfig, State, Self, Co
     roles: undefined,
     genesisS: 0,
     backlog: undefined,
+    node: '',
+    endedAt: new Set(),
     drained: false,
     complete: false,
     busCaughtUp: false,

@@ -215,7 +215,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   };
   return {
     commands: {
-      open: () => deliver({ kind: 'opened', genesis, ...load() }),
+      open: () => deliver({ kind: 'opened', genesis, node: port.node.name, ...load() }),
       rewind: marks.rewind,
       save: ({ changes: changed, records }) => {
         const missed = save(changed, records, port.now());

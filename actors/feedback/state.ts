@@ -75,7 +75,7 @@ export type Opened = {
 
 export type Self =
   | Incoming
-  | ({ readonly kind: 'opened' } & Opened)
+  | ({ readonly kind: 'opened'; readonly node?: string } & Opened)
   | ReadingSelf<HeardTopic>
   | { readonly kind: 'saved'; readonly records: readonly Finished[]; readonly missed: Missed }
   | { readonly kind: 'sweep' }
@@ -148,7 +148,11 @@ export type State = {
   genesisS: number;
   /** What has to be read before deadlines apply; undefined while no anomaly is overdue. */
   backlog: Backlog | undefined;
-  /** A finite source has ended; the run is complete when all that it caused is settled. */
+  /** The name of this node, or '' until the store is open. */
+  node: string | undefined;
+  /** The nodes whose finite source has ended. A signer that names none runs an earlier release, and so on another node. */
+  readonly endedAt: Set<string | undefined>;
+  /** A finite source of this node has ended; the run is complete when all that it caused is settled. */
   drained: boolean;
   complete: boolean;
   busCaughtUp: boolean;

@@ -205,7 +205,7 @@ const settleEnd = (state: State, fx: Fx): void => {
   if (!state.loaded || state.accepting > 0 || state.entries.size > 0) return;
   if (state.ended) {
     state.ended = false;
-    fx.tell(feedback, { kind: 'drained', published: state.published });
+    fx.tell(feedback, { kind: 'drained', published: state.published, node: state.node });
     fx.after(END_AGAIN_MS, { kind: 'endAgain' }, 'endAgain');
   }
   if (state.draining) fx.stop('normal');
@@ -286,11 +286,12 @@ const onDetection = (
 
 const onLoaded = (
   state: State,
-  { instance, first, waiting }: Extract<Self, { readonly kind: 'loaded' }>,
+  { node, instance, first, waiting }: Extract<Self, { readonly kind: 'loaded' }>,
   fx: Fx,
   atMs: number,
 ): void => {
   state.loaded = true;
+  state.node = node;
   state.instance = instance;
   for (const one of waiting) {
     if (!state.entries.has(one.row)) state.entries.set(one.row, entryOf(one));

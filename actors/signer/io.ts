@@ -103,7 +103,14 @@ export const io: Io<SignerConfig, Self, Commands> = (config, port) => {
   const writes = groupCommit(store, port);
   return {
     commands: {
-      load: () => deliver(port, { kind: 'loaded', instance, first, waiting: store.waiting() }),
+      load: () =>
+        deliver(port, {
+          kind: 'loaded',
+          node: port.node.name,
+          instance,
+          first,
+          waiting: store.waiting(),
+        }),
       accept: (command) =>
         writes.add(() => ({ kind: 'accepted', accepted: accept(store, identity, command) })),
       sign: (command) => writes.add(() => sign(store, identity, command)),

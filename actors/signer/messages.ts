@@ -28,6 +28,7 @@ export type Self =
   | MessagesTo<typeof signer>
   | {
       readonly kind: 'loaded';
+      readonly node: string;
       readonly instance: number;
       readonly first: boolean;
       readonly waiting: readonly Waiting[];

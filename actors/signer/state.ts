@@ -38,6 +38,8 @@ export type State = {
   readonly rounds: Rounds;
   readonly publishers: { readonly [P in Part]: Publisher<Message> };
   loaded: boolean;
+  /** The name of this node, once the outbox is loaded. */
+  node: string;
   instance: number;
   counter: number;
   /** Oldest first, except that a detection goes to the end when its turn of retries is over. */
@@ -77,6 +79,7 @@ export const init = (config: SignerConfig): State => ({
     evidence: publisherOf(TOPICS.evidence, config),
   },
   loaded: false,
+  node: '',
   instance: 0,
   counter: 0,
   entries: new Map(),

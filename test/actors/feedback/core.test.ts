@@ -251,6 +251,24 @@ const settled = (): void => {
   core.step(state, { kind: 'ends', result: ok({ ends: [0], committed: [0] }) }, fx, 13);
 };
 
+test.each([
+  ['north', false],
+  [undefined, false],
+  ['center', true],
+])('a source that ends at %s ends the run of the center: %s', (node, isEnded) => {
+  const opened = { kind: 'opened', genesis, node: 'center', ...NOTHING_STORED } as const;
+  const drained = { kind: 'drained', published: 0, ...(node && { node }) } as const;
+  const ends = { kind: 'ends', result: ok({ ends: [0], committed: [0] }) } as const;
+  for (const order of [
+    [opened, drained],
+    [drained, opened],
+  ]) {
+    state = core.init(config.parse({ projectionWaitMs: 0 }));
+    for (const message of [...order, ends]) core.step(state, message, fx, 12);
+    expect(completes(fx.take())).toBe(isEnded);
+  }
+});
+
 test('a node without a projector does not wait for SQL', () => {
   settled();
   projector(err('no-such-actor'), 20);

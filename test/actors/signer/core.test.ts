@@ -333,7 +333,7 @@ test('after the end of the source feedback is told when the outbox is empty, and
   const told = drained();
   expect(told.length).toBeGreaterThan(1);
   for (const one of told) {
-    expect(one).toMatchObject({ to: 'feedback', message: { published: 1 } });
+    expect(one).toMatchObject({ to: 'feedback', message: { published: 1, node: 'north' } });
   }
 });
 

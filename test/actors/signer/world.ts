@@ -88,7 +88,7 @@ export const world = (options: {
   const command = (name: string, argument: unknown): void => {
     switch (name as keyof Commands) {
       case 'load':
-        return at(0, { kind: 'loaded', instance, first, waiting: store.waiting() });
+        return at(0, { kind: 'loaded', node: 'north', instance, first, waiting: store.waiting() });
       case 'accept': {
         const asked = argument as Commands['accept'];
         const accepted = store.transaction(() => accept(store, identity, asked));
