@@ -43,11 +43,15 @@ const isSameRun = (a: Run, b: Run): boolean => a.pid === b.pid && a.startMs === 
 const isSameFile = (a: Stamp, b: Stamp | undefined): boolean =>
   b !== undefined && a.name === b.name && a.bytes === b.bytes && a.modifiedMs === b.modifiedMs;
 
+/** An epoch travels in 32 bits. This limit leaves room to count on after a start with a clock that was far ahead. */
+const FIRST_EPOCH_MAX = 2 ** 32 - 2 ** 24;
+
 /**
- * The epoch when no position is stored. The data folder may have been lost, and engines on other machines ignore epochs below the last
- * one they saw. Epochs therefore start at the time in seconds, which exceeds any epoch reached by counting.
+ * The lowest epoch of a run. The data folder may have been lost or restored from a copy, and engines on other machines ignore epochs
+ * below the last one they saw. Epochs therefore start at the time in seconds, which exceeds any epoch reached by counting.
  */
-const firstEpoch = ({ startMs }: Run): number => Math.max(1, Math.floor(startMs / 1000));
+const firstEpoch = ({ startMs }: Run): number =>
+  Math.min(FIRST_EPOCH_MAX, Math.floor(startMs / 1000));
 
 /** Returns the position at which to resume, with an epoch that was never used before. */
 export const nextPosition = (
@@ -56,7 +60,7 @@ export const nextPosition = (
   files: readonly Stamp[],
   run: Run,
 ): Position => {
-  const epoch = last === undefined ? firstEpoch(run) : last.epoch + 1;
+  const epoch = Math.max(firstEpoch(run), (last?.epoch ?? 0) + 1);
   const fresh: Position = { source, epoch, done: [], complete: false, run };
   if (last === undefined || last.source !== source) return fresh;
   const isNewRun = !isSameRun(last.run, run);

@@ -31,7 +31,7 @@ test('a source begins with its first file, and with an epoch that follows those 
 
 test('an interrupted source goes on with the file that was not finished, under a new epoch', () => {
   const again = nextPosition(parsePosition(JSON.stringify(second)), SOURCE, FILES, RUN_2);
-  expect(again).toMatchObject({ epoch: EPOCH + 1, complete: false, run: RUN_2 });
+  expect(again).toMatchObject({ epoch: EPOCH + 8, complete: false, run: RUN_2 });
   expect(again.done.map(({ name }) => name)).toEqual(['a.pcap']);
 });
 
@@ -43,7 +43,7 @@ test('a source that was read to its end stays ended within one run of the proces
 });
 
 test.each([RUN_2, RUN_3])('a source that was read to its end begins anew with run %j', (run) => {
-  const anew = { epoch: EPOCH + 1, done: [], complete: false };
+  const anew = { done: [], complete: false };
   expect(nextPosition(finished, SOURCE, FILES, run)).toMatchObject(anew);
 });
 
@@ -69,10 +69,26 @@ test('an epoch follows those of a lost data folder, however often that was read'
   expect(nextPosition(undefined, SOURCE, FILES, anHourLater).epoch).toBeGreaterThan(long.epoch);
 });
 
+test('an epoch follows those that were used since a copy of the data folder was made', () => {
+  const runAt = (hour: number) => ({ pid: 1, startMs: RUN_1.startMs + hour * 3_600_000 });
+  const once = nextPosition(first, SOURCE, FILES, runAt(1));
+  const twice = nextPosition(once, SOURCE, FILES, runAt(2));
+  expect(nextPosition(first, SOURCE, FILES, runAt(3)).epoch).toBeGreaterThan(twice.epoch);
+});
+
+test.each([0, 2 ** 33 * 1000])(
+  'an epoch grows and fits a message if the clock says %d',
+  (startMs) => {
+    const { epoch } = nextPosition(first, SOURCE, FILES, { pid: 1, startMs });
+    expect(epoch).toBeGreaterThan(first.epoch);
+    expect(epoch).toBeLessThan(2 ** 32);
+  },
+);
+
 test('an epoch is never used twice', () => {
   let position = first;
   for (let i = 1; i < 5; i++) {
-    position = nextPosition(position, i % 2 === 1 ? 'synthetic' : SOURCE, [], RUN_2);
+    position = nextPosition(position, i % 2 === 1 ? 'synthetic' : SOURCE, [], RUN_3);
     expect(position.epoch).toBe(EPOCH + i);
   }
 });
@@ -83,7 +99,7 @@ const segment = afterSegment(begun, { after: '250000', rows: 250_000 }, false);
 const kept = (position: typeof begun) => parsePosition(JSON.stringify(position));
 
 test('a table goes on behind its last segment, under a new epoch, whoever reads it next', () => {
-  for (const run of [RUN_1, RUN_2]) {
+  for (const run of [RUN_1, RUN_3]) {
     expect(nextPosition(kept(segment), TABLE, [], run)).toMatchObject({
       ...{ epoch: EPOCH + 1, table: { after: '250000', rows: 250_000 }, complete: false },
     });
