@@ -197,17 +197,33 @@ export const enter = (
   return 'entered';
 };
 
-const STRANGER_LOG_MS = 600_000;
+const LOG_AGAIN_MS = 600_000;
+const isLogged = (lastMs: number | undefined, atMs: number): boolean =>
+  lastMs !== undefined && Math.abs(atMs - lastMs) < LOG_AGAIN_MS;
+
 const STRANGER =
   'records are rejected because the genesis does not let their key send them: a producer has the wrong key, or another ' +
   'deployment uses these topics, and then each needs its own bus.topics or detections are lost';
 
 /** The validators of another deployment may share our consumer group, and then move its offsets past records that we have not read. */
 const logStranger = (state: State, item: Item, detail: string, fx: Fx, atMs: number): void => {
-  const { strangerLoggedMs: lastMs } = state;
-  if (lastMs !== undefined && Math.abs(atMs - lastMs) < STRANGER_LOG_MS) return;
+  if (isLogged(state.strangerLoggedMs, atMs)) return;
   state.strangerLoggedMs = atMs;
   fx.log('warn', STRANGER, { key: hex(item.claims[0]?.publicKey ?? EMPTY), detail });
+};
+
+const WRONG_CLOCK =
+  'records are rejected because their timestamps are far from the time at which the bus received them: ' +
+  'unless they were replayed, correct the clock of the producer with this key, or that of the bus';
+
+/** A site whose clock is wrong loses every detection, and its own log and status show nothing of that. */
+const logWrongClock = (state: State, chain: Chain, item: Item, fx: Fx, atMs: number): void => {
+  const aheadMs = item.tsMs - item.sentMs;
+  if (Math.abs(aheadMs) <= chain.context.parameters.blockTimeSkewMs) return;
+  if (isLogged(state.clockLoggedMs, atMs)) return;
+  state.clockLoggedMs = atMs;
+  const key = hex(item.claims[0]?.publicKey ?? EMPTY);
+  fx.log('warn', WRONG_CLOCK, { key, aheadS: Math.round(aheadMs / 1000) });
 };
 
 /**
@@ -247,6 +263,7 @@ export const receive = (
     const { code, detail } = judged.error;
     bury(state, item, place, explained(judged.error, chain, item, atMs), fx);
     if (code === 'unknown-producer') logStranger(state, item, detail, fx, atMs);
+    if (code === 'timestamp') logWrongClock(state, chain, item, fx, atMs);
     if (!known) reportRejected(state, item, code, atMs);
     return undefined;
   }

@@ -196,6 +196,8 @@ export type State = {
   unforwarded: { readonly txId: string; readonly admittedMs: number }[];
   /** When a record of an unknown producer was last logged. */
   strangerLoggedMs: number | undefined;
+  /** When a record from a producer with a wrong clock was last logged. */
+  clockLoggedMs: number | undefined;
   /** The last `pending` message that was sent to the replica. */
   told: { count: number; latestMs: number };
 };
@@ -240,6 +242,7 @@ export const initialState = (config: IngestConfig, crypto: Crypto, verify: Verif
   fresh: [],
   unforwarded: [],
   strangerLoggedMs: undefined,
+  clockLoggedMs: undefined,
   told: { count: 0, latestMs: 0 },
 });
 
