@@ -126,14 +126,14 @@ test('who tries one community of SNMP after the other guesses, and who looks aft
 });
 
 /** A session each second. `keys`: the segments in which the server hands over its part of the keys. `last`: its answer to the password. */
-const sshSessions = (keys: readonly number[], last: number) => (scene: Scene) => {
+const sshSessions = (keys: readonly number[], last: number, offer?: string) => (scene: Scene) => {
   const ends = { client: scene.inside(30), server: scene.inside(20), port: 22 };
   for (let i = 0; i < 30; i += 1) {
     const line = talk(scene, { ...ends, atUs: scene.beganUs + i * 1e6 });
     line.open();
     line.say('client', 22, 'SSH-2.0-libssh');
     line.say('server', 41, 'SSH-2.0-OpenSSH');
-    line.say('client', 900);
+    line.say('client', 900, offer);
     line.say('server', 1_056);
     line.say('client', 48);
     for (const bytes of keys) line.say('server', bytes);
@@ -155,6 +155,11 @@ test.each([
   const [refusal, success] = [52, 28];
   expect(await incidentsOf(sshSessions(keys, refusal))).toMatchObject([{ threat: 'brute_force' }]);
   expect(await incidentsOf(sshSessions(keys, success))).toEqual([]);
+});
+
+test('guesses over SSH are reported although a segment looks like the request for a WebSocket', async () => {
+  const sessions = sshSessions([1_092], 52, 'GET / HTTP/1.1\r\nUpgrade: websocket\r\n');
+  expect(await incidentsOf(sessions)).toMatchObject([{ threat: 'brute_force' }]);
 });
 
 test('whoever asks an SSH server for its keys guesses nothing', async () => {
