@@ -32,7 +32,7 @@ const isRepeated = (text: string): boolean => {
 
 /** Headers that a proxy adds (RFC 7239, 5, and older conventions). A proxy serves many clients, and caches images itself. */
 const PASSED_ON = /\n(?:x-forwarded-for|forwarded|via|cf-connecting-ip|x-real-ip):/i;
-/** The opening handshake of a WebSocket (RFC 6455, 4.1). It asks for no page, whatever its path. */
+/** The opening handshake of a WebSocket (RFC 6455, 4.1). One for the home page still counts as such, because any flood can add the header. */
 const WEB_SOCKET = /\nupgrade: ?websocket/i;
 /** An HTML page, whose assets a browser requests next. */
 const PAGE = /\r\ncontent-type: ?text\/html/i;
@@ -76,10 +76,9 @@ export const webMarksAt = (
   if (speech === SPEECH.other) return isHeaderAlone(view, at, end) ? PACKET_MARK.parts : 0;
   if (speech !== SPEECH.webRequest) return 0;
   const head = text.slice(0, REQUEST_BYTES);
-  const isWebSocket = WEB_SOCKET.test(head);
   return (
-    (isWebSocket ? PACKET_MARK.webSocket : 0) |
-    (HOME_PAGE.test(head) && !isWebSocket ? PACKET_MARK.homePage : 0) |
+    (WEB_SOCKET.test(head) ? PACKET_MARK.webSocket : 0) |
+    (HOME_PAGE.test(head) ? PACKET_MARK.homePage : 0) |
     (PARTS.test(head) || SLASHES.test(head) || isRepeated(head) ? PACKET_MARK.parts : 0) |
     (PASSED_ON.test(head) ? PACKET_MARK.passedOn : 0)
   );

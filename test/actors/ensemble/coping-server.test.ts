@@ -130,10 +130,26 @@ const reconnecting =
 
 test.each<[string, number, number, readonly string[]]>([
   [`GET /live HTTP/1.1\r\n${UPGRADE}`, 40, 2, []],
-  [`GET / HTTP/1.1\r\n${UPGRADE}`, 40, 2, []],
+  [`GET / HTTP/1.1\r\n${UPGRADE}`, 40, 2, ['rate_limit']],
   [`GET /live HTTP/1.1\r\n${UPGRADE}`, 300, 2, ['rate_limit']],
   [`GET /live HTTP/1.1\r\n${UPGRADE}`, 300, 400, ['drop']],
   ['GET /live HTTP/1.1\r\n', 300, 2, ['drop']],
 ])('%j, %d times a second, fails after %d ms: %j', async (request, perSecond, waitMs, actions) => {
   expect(await actionsOf(reconnecting(request, perSecond, waitMs))).toEqual(actions);
+});
+
+test('a flood of the home page is reported although its requests claim to open WebSockets', async () => {
+  const flood = (scene: Scene): void => {
+    for (let k = 0; k < 30; k += 1) {
+      const ends = { client: scene.outside(), server: scene.inside(2), port: 80, tripUs: 500 };
+      const line = talk(scene, { ...ends, atUs: scene.beganUs + k * 1e4 });
+      line.open();
+      for (let n = 0; n < 40; n += 1) {
+        line.say('client', 220, `GET /?${k}-${n} HTTP/1.1\r\n${UPGRADE}`);
+        after(5, OK)(line, n);
+        line.wait(290_000);
+      }
+    }
+  };
+  expect(await actionsOf(flood)).toEqual(['rate_limit']);
 });
