@@ -8,31 +8,36 @@ import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
 const UDP = 17;
+/**
+ * The ports of conntrackd and of BFD over one hop, several hops (RFC 5883) and bundled links (RFC 7130). Other ports are left out,
+ * because an attacker can make a host send DNS or SIP requests, or spoof the servers that it asks anyway.
+ */
+const PORTS: ReadonlySet<number> = new Set([3_780, 3_784, 4_784, 6_784]);
 /** The quieter direction may have only keep-alives. */
 const KEPT_S = 60;
-/** Is added to a port to mean that the sender has gone on from the same socket without an answer. */
-const STREAM = 2 ** 16;
 
 /** Remembers the current datagram, which is unanswered. */
-export const noteCounterpart = ({ counterparts, segment: p }: Windows, turn: Turn): void => {
-  const port = p.destinationPort + (turn.began ? 0 : STREAM);
-  acquaint(counterparts, pair(p.sourceHash, p.destinationHash), mix(port), p.second);
+export const noteCounterpart = ({ counterparts, segment: p }: Windows): void => {
+  if (!PORTS.has(p.destinationPort)) return;
+  acquaint(counterparts, pair(p.sourceHash, p.destinationHash), mix(p.destinationPort), p.second);
 };
 
-/** A flood whose spoofed source is its victim would be its own counterpart. */
-const hasSentBack = ({ counterparts, segment: p }: Windows, port: number): boolean =>
-  p.sourceHash !== p.destinationHash &&
-  areAcquainted(counterparts, pair(p.destinationHash, p.sourceHash), mix(port), p.second, KEPT_S);
-
 /**
- * Whether the receiver of the current datagram keeps sending to the same port of its sender. A single datagram is not enough, because
- * an attacker can make a resolver send a query, or spoof the servers that it asks anyway.
+ * Whether the receiver of the current datagram has recently sent to the same port of its sender. A flood whose spoofed source is its
+ * victim must not be its own counterpart.
  */
-export const isMutualStream = (windows: Windows): boolean =>
-  hasSentBack(windows, windows.segment.destinationPort + STREAM);
+export const isMutual = ({ counterparts, segment: p }: Windows): boolean =>
+  p.protocol === UDP &&
+  PORTS.has(p.destinationPort) &&
+  p.sourceHash !== p.destinationHash &&
+  areAcquainted(
+    counterparts,
+    pair(p.destinationHash, p.sourceHash),
+    mix(p.destinationPort),
+    p.second,
+    KEPT_S,
+  );
 
 /** Whether the current datagram is an attempt whose receiver has made the same attempt in return. Neither of them has then failed. */
 export const isMutualAttempt = (windows: Windows, turn: Turn): boolean =>
-  turn.attempt &&
-  windows.segment.protocol === UDP &&
-  (hasSentBack(windows, windows.segment.destinationPort) || isMutualStream(windows));
+  turn.attempt && isMutual(windows);

@@ -13,7 +13,7 @@ import {
   RETRY_WEIGHT,
 } from './acquaintances.ts';
 import { E } from './conversation.ts';
-import { isMutualStream, noteCounterpart } from './counterparts.ts';
+import { isMutual, noteCounterpart } from './counterparts.ts';
 import { C, plus } from './counters.ts';
 import { areKnownPeers, hasCalled, isServed, TFTP } from './failures.ts';
 import type { Host } from './host.ts';
@@ -87,8 +87,8 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
     return -before;
   }
   if (!turn.unanswered) return 0;
-  noteCounterpart(windows, turn);
-  const isWanted = isStreamUnderWay(windows, view, turn) || isMutualStream(windows);
+  noteCounterpart(windows);
+  const isWanted = isStreamUnderWay(windows, view, turn) || isMutual(windows);
   // A stream keeps its lowest weight, because it may last for days and the reason for that weight expires after an hour.
   const lightest = isWanted ? CALLED_WEIGHT : weights[turn.at + E.lightest] || 1;
   const weight = Math.min(weightOfEnds(windows, view, turn), lightest);

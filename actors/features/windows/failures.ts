@@ -5,6 +5,7 @@ import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acqua
 import { E, STATE } from './conversation.ts';
 import { isMutualAttempt } from './counterparts.ts';
 import { type Host, markFailure, unmarkFailure } from './host.ts';
+import { find } from './host-table.ts';
 import { isCalledByName } from './named-places.ts';
 import { isHalfOfOrdinary, isUnheard } from './one-way.ts';
 import { addFresh } from './round-trips.ts';
@@ -312,8 +313,12 @@ const goesOnUnheard = ({ border, segment }: Windows, view: DataView, turn: Turn)
   turn.engaged && isUnheard(border, segment, view);
 
 /** Withdraws the failure of the host that has received the current datagram, which has made the same attempt in return. */
-export const withdrawAttempt = ({ segment: p }: Windows, host: Host): void =>
+export const withdrawAttempt = ({ sources, segment: p }: Windows, view: DataView): void => {
+  // Opening the host could evict the sender, which the caller still holds.
+  const host = find(sources, p.destinationHash, view, p.destinationAt);
+  if (host === undefined) return;
   unmarkFailure(host, p.sourceHash, hashOfTried(UDP, p.destinationPort), false);
+};
 
 /**
  * An attempt counts as failed until it succeeds. If the same attempt has succeeded within the last hour, the failure is an outage: a

@@ -296,10 +296,7 @@ const converse = (
   watchBorder(windows.border, p, turn, view);
   if (p.protocol === UDP) {
     turn.unheard = weighDatagram(windows, view, turn);
-    if (isMutualAttempt(windows, turn)) {
-      const peer = open(windows, 'source', p.destinationHash, view, p.destinationAt);
-      if (peer !== undefined) withdrawAttempt(windows, peer);
-    }
+    if (isMutualAttempt(windows, turn)) withdrawAttempt(windows, view);
     noteFileWish(windows);
     if (isGroup(view, p.destinationAt)) noteSearch(windows);
     if (isAnswer(view, row)) noteNames(windows);

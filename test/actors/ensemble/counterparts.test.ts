@@ -5,9 +5,10 @@ import { UDP } from '#test/lab/packet.ts';
 import type { Scene } from '#test/lab/scene.ts';
 
 const BFD = 3_784;
+const CONNTRACKD = 3_780;
 const LASTS_S = 2;
 
-type Way = { readonly perSecond: number; readonly port?: number; readonly isOneSocket?: boolean };
+type Way = { readonly perSecond: number; readonly port?: number; readonly lastsS?: number };
 
 /** A router sends `out` to each of its peers, and each sends `back`. The peers begin one after the other within an interval. */
 const exchange =
@@ -20,10 +21,10 @@ const exchange =
         { from: router, to: peer, share: k / peers, ...out },
         { from: peer, to: router, share: ((7 * k + 3) % peers) / peers, ...back },
       ];
-      for (const { from, to, share, perSecond, port = BFD, isOneSocket = true } of ways) {
-        for (let n = 0; n < LASTS_S * perSecond; n += 1) {
+      for (const { from, to, share, perSecond, port = BFD, lastsS = LASTS_S } of ways) {
+        for (let n = 0; n < lastsS * perSecond; n += 1) {
           const timeUs = beganUs + 3e6 + Math.round(((n + share) * 1e6) / perSecond);
-          const ports = { fromPort: 49_152 + k + (isOneSocket ? 0 : n), toPort: port };
+          const ports = { fromPort: 49_152 + k, toPort: port };
           packets.push({ from, to, ...ports, protocol: UDP, timeUs, payload: 24 });
         }
       }
@@ -42,19 +43,41 @@ test.each([
 );
 
 test('a stream whose receiver sends only keep-alives to the same port is no flood', async () => {
-  expect(await threatsOf(exchange(1, { perSecond: 5 }, { perSecond: 400 }))).toEqual([]);
+  const [out, back] = [
+    { perSecond: 5, port: CONNTRACKD },
+    { perSecond: 400, port: CONNTRACKD },
+  ];
+  expect(await threatsOf(exchange(1, out, back))).toEqual([]);
 });
 
 test.each<[string, Way, Way]>([
   ['sends to another port', { perSecond: 5, port: 514 }, { perSecond: 400 }],
-  ['sends single queries', { perSecond: 5, isOneSocket: false }, { perSecond: 400 }],
-  ['gets far too much', { perSecond: 5 }, { perSecond: 16_000 }],
+  ['repeats DNS queries', { perSecond: 50, port: 53 }, { perSecond: 400, port: 53 }],
+  ['repeats SIP requests', { perSecond: 50, port: 5_060 }, { perSecond: 400, port: 5_060 }],
+  ['gets far too much', { perSecond: 5 }, { perSecond: 240_000, lastsS: 0.25 }],
 ])('a flood is reported if its victim %s', async (_, out, back) => {
   expect(await threatsOf(exchange(1, out, back))).toEqual(['dos']);
 });
 
 test('a sweep of hosts that send nothing in return is a scan', async () => {
   expect(await threatsOf(exchange(40, { perSecond: 1 }, { perSecond: 0 }))).toEqual(['port_scan']);
+});
+
+test('a scan is reported although its victim probes the same ports in return', async () => {
+  const scans = ({ inside, beganUs, packets }: Scene): void => {
+    for (let n = 0; n < 600; n += 1) {
+      const ends = { from: inside(7 + (n % 2)), to: inside(8 - (n % 2)) };
+      const ports = { fromPort: 49_152, toPort: 1_000 + Math.floor(n / 2) };
+      packets.push({
+        ...ends,
+        ...ports,
+        protocol: UDP,
+        timeUs: beganUs + 3e6 + n * 5_000,
+        payload: 24,
+      });
+    }
+  };
+  expect(await threatsOf(scans)).toEqual(['port_scan']);
 });
 
 test('a flood that is spoofed to come from its victim is reported', async () => {
