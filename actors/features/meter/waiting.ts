@@ -31,9 +31,11 @@ const REQUEST = {
   begun: 0x80,
   /** That payload was a TLS record, so the flow uses TLS even if its handshake was not seen. */
   encrypted: 0x100,
+  /** The initiator has added a few bytes after a pause, at `S.requestUs`. That is a stall, unless it closes at once. */
+  parting: 0x200,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
-const STALLING = REQUEST.unfinished | REQUEST.stalled | REQUEST.full;
+const STALLING = REQUEST.unfinished | REQUEST.stalled | REQUEST.full | REQUEST.parting;
 
 const isLate = (slab: Float64Array, base: number, timeUs: number): boolean =>
   timeUs - slab[base + S.requestUs]! > AT_ONCE_US;
@@ -47,6 +49,17 @@ const beginsRequest = (view: DataView, at: number, bytes: number): boolean => {
   if (speech === SPEECH.webRequest) return true;
   if (speech === SPEECH.secret && bytes > DRIP_BYTES_MAX) return true;
   return NON_WEB_PORTS.has(view.getUint16(at + P.destinationPort, true));
+};
+
+/** The bit for `bytes` that the initiator adds after a pause to a request that has no response. */
+const additionOf = (slab: Float64Array, base: number, bytes: number): number => {
+  const state = slab[base + S.request]!;
+  const isShort = bytes <= DRIP_BYTES_MAX;
+  // Without the handshake, only a record as short as an alert is excused. A slow request may outlast a flow.
+  const isAlert = (state & REQUEST.encrypted) !== 0 && isShort;
+  const isTls = isAlert || (slab[base + S.clues]! & CLUE.hello) !== 0;
+  if (isTls && (state & REQUEST.added) === 0) return REQUEST.added;
+  return isShort && (state & STALLING) === 0 ? REQUEST.parting : REQUEST.stalled;
 };
 
 const heedRequest = (
@@ -72,10 +85,9 @@ const heedRequest = (
   if (isNew) slab[base + S.requestUs] = timeUs;
   if (isAfterPause && isNew) state |= REQUEST.reused;
   else if (isAfterPause) {
-    // Without the handshake, only a record as short as an alert is excused. A slow request may outlast a flow.
-    const isAlert = (state & REQUEST.encrypted) !== 0 && bytes <= DRIP_BYTES_MAX;
-    const isTls = isAlert || (slab[base + S.clues]! & CLUE.hello) !== 0;
-    state |= isTls && (state & REQUEST.added) === 0 ? REQUEST.added : REQUEST.stalled;
+    const addition = additionOf(slab, base, bytes);
+    if (addition === REQUEST.parting) slab[base + S.requestUs] = timeUs;
+    state |= addition;
   }
   // Only contiguous data counts, so that a segment from far ahead cannot make the next ones look old.
   if ((isNew && !isFirst) || ahead <= bytes) slab[base + S.requestEnd] = sequence + bytes;
@@ -93,7 +105,8 @@ const heedResponse = (slab: Float64Array, base: number, pauseUs: number): void =
   const isPending = (state & REQUEST.pending) !== 0;
   const isSlow = isPending ? isLate(slab, base, slab[base + S.lastUs]!) : pauseUs > AT_ONCE_US;
   const blame = (state & STALLING) === 0 ? REQUEST.answeredLate : REQUEST.stalled;
-  slab[base + S.request] = (state & ~OF_NEWEST) | (isSlow ? blame : 0);
+  const isBlamed = isSlow || (state & REQUEST.parting) !== 0;
+  slab[base + S.request] = (state & ~OF_NEWEST) | (isBlamed ? blame : 0);
 };
 
 /** A burst may fill the initiator's window for a moment. A client that reopens it only after a pause is reading slowly. */
@@ -114,6 +127,17 @@ const heedEnd = (slab: Float64Array, base: number): void => {
   slab[base + S.context] = slab[base + S.context]! | CONTEXT.dismissed;
 };
 
+/**
+ * A slow attack has to keep its connection open. So what a client sends just before it closes is whole and no stall, such as the alerts
+ * of TLS or the Terminate of PostgreSQL.
+ */
+const heedLeave = (slab: Float64Array, base: number): void => {
+  const state = slab[base + S.request]!;
+  if ((state & REQUEST.pending) === 0 || isLate(slab, base, slab[base + S.lastUs]!)) return;
+  const waited = (state & REQUEST.parting) === 0 ? 0 : REQUEST.answeredLate;
+  slab[base + S.request] = (state & ~REQUEST.parting) | REQUEST.begun | waited;
+};
+
 /** Follows a segment that the flow has counted already, except for its flags, and that came `pauseUs` after the one before. */
 export const heedSegment = (
   slab: Float64Array,
@@ -129,7 +153,10 @@ export const heedSegment = (
   else if (forward && view.getUint8(at + P.tcpFlags) === TCP_FLAG.ack) {
     heedWindow(slab, base, view.getUint16(at + P.windowBytes, true), pauseUs);
   }
-  if (!forward && (view.getUint8(at + P.tcpFlags) & ENDING) !== 0) heedEnd(slab, base);
+  if ((view.getUint8(at + P.tcpFlags) & ENDING) === 0) return;
+  if (!forward) heedEnd(slab, base);
+  // A lone segment with payload and FIN may belong to a spoofed flood.
+  else if (bytes === 0 || slab[base + S.fwdDataPackets]! > 1) heedLeave(slab, base);
 };
 
 /** The CONTEXT bits of a finished flow. If its SYN is missing, the first request may have been seen only in part. */

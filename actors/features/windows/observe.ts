@@ -136,7 +136,8 @@ export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort:
   if (turn.stalled) plus(host, C.stalls);
   if (isSlowRequest(windows, turn)) plus(host, C.slowRequests);
   if (turn.resumed) plus(host, C.stalls, -1);
-  if (turn.resumed && !turn.fromInitiator && isWeb(turn)) plus(host, C.slowRequests, -1);
+  if (turn.gaveUp || (turn.resumed && !turn.fromInitiator && isWeb(turn)))
+    plus(host, C.slowRequests, -1);
   if (turn.pages !== 0) plus(host, C.pages, turn.pages);
   if (turn.abandoned !== 0) plus(host, C.abandoned, turn.abandoned);
   if (isBare(turn)) plus(host, C.bareKeys);

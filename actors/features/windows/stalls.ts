@@ -145,12 +145,27 @@ const heedWindow = ({ words, turn }: Connections, at: number): void => {
   setWait(words, at, turn.resumed ? WAIT.none : WAIT.stalled);
 };
 
+/**
+ * Whether the initiator's segment `p` may belong to the end of a TLS connection, which is a few alerts and a FIN in the same second.
+ * The FIN takes the stall back, because a slow attack has to keep its connection open.
+ */
+const isParting = ({ words, turn }: Connections, at: number, p: Segment): boolean =>
+  waitOf(words, at) === WAIT.suspected &&
+  words[at + E.state] === STATE.complete &&
+  words[at + E.speech] === SPEECH.secret &&
+  turn.idleSeconds === 0 &&
+  p.payloadBytes <= WORD_BYTES_MAX;
+
 /** Follows a segment from either side, before its payload is counted. */
 export const heedWait = (table: Connections, at: number, p: Segment): void => {
   const { fromInitiator } = table.turn;
   if (fromInitiator && p.payloadBytes > 0 && isRetransmission(table, at, p)) return;
   if (fromInitiator && p.windowBytes > 0 && waitOf(table.words, at) === WAIT.full) {
     heedWindow(table, at);
+  } else if (fromInitiator && isParting(table, at, p)) {
+    if ((p.tcpFlags & TCP_FLAG.fin) === 0) return;
+    table.turn.resumed = table.turn.gaveUp = true;
+    setWait(table.words, at, WAIT.none);
   } else if (fromInitiator && isStalling(table, at, p)) {
     table.turn.stalled = true;
     setWait(table.words, at, p.payloadBytes > 0 ? WAIT.suspected : WAIT.full);

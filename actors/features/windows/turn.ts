@@ -48,6 +48,8 @@ export type Turn = {
   stalled: boolean;
   /** A suspected stall has ended at once: it was a ping, the end of a request, or a briefly full window. */
   resumed: boolean;
+  /** That stall was the initiator's last message before it closed. */
+  gaveUp: boolean;
   /** 1 when the responder closes the connection, and -1 when the initiator reacts to that. */
   abandoned: number;
   /** 1 for a response with a web page; -1 for a proxied request, whose page is for another client. */
@@ -118,6 +120,7 @@ export const newTurn = (): Turn => ({
   askedBytes: 0,
   stalled: false,
   resumed: false,
+  gaveUp: false,
   abandoned: 0,
   pages: 0,
   idleSeconds: 0,
@@ -147,7 +150,8 @@ export const clearTurn = (turn: Turn): void => {
   turn.began = turn.attempt = turn.answered = turn.completed = turn.isProven = false;
   turn.refused = turn.closed = turn.probed = turn.unanswered = turn.isOvertaken = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
-  turn.stalled = turn.resumed = turn.isSwollen = turn.withdrawn = turn.isRoutine = false;
+  turn.stalled = turn.resumed = turn.gaveUp = false;
+  turn.isSwollen = turn.withdrawn = turn.isRoutine = false;
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;

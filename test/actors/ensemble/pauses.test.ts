@@ -1,5 +1,6 @@
 /** Connections with long pauses look like those of Slowloris: to a server that is slow, hangs or loses requests, or in a pool. */
 import { expect, test } from 'vitest';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { type Talk, talk } from '#test/lab/talk.ts';
@@ -79,6 +80,39 @@ test.each([
   expect(await reported({ port: 443, perSecond: 2 }, pooled(script))).toEqual([]);
 });
 
+/** A request without a response, and after a pause `last`. The client closes `openUs` later, and the server ends much later. */
+const givesUp =
+  (request: string, last: readonly string[], openUs = 0): Script =>
+  (line, { packets }) => {
+    if (request !== '') send(line, request);
+    line.wait(8e6);
+    for (const text of last) send(line, text);
+    line.wait(openUs);
+    const closing = packets.length;
+    line.close('client');
+    // The server's kernel acknowledges the FIN, but sends none.
+    packets.length = closing + 2;
+    packets.push({ ...packets.pop()!, flags: TCP_FLAG.ack });
+    line.wait(20e6);
+    line.close('server');
+  };
+
+const ALERT = '\x15\x03\x03'.padEnd(7, 'a');
+const OPENING = HELLO.padEnd(517, 'a');
+
+test.each([
+  ['a handshake, with two alerts as Java does', 443, givesUp(OPENING, [ALERT, ALERT])],
+  ['a login, with Terminate', 5432, givesUp('\0\0\0\x10\0\x03\0\0user\0a\0\0', ['X\0\0\0\x04'])],
+  ['an idle connection, with an alert', 443, pooled(givesUp('', [DATA.padEnd(24, 'a')]))],
+] as const)('a client of a server that hangs may give up %s', async (_, port, script) => {
+  expect(await reported({ port, perSecond: 2 }, script)).toEqual([]);
+});
+
+test('the same alerts are an attack if the client keeps the connection open', async () => {
+  const script = givesUp(OPENING, [ALERT, ALERT], 10e6);
+  expect(await reported({ port: 443, perSecond: 2 }, script)).toEqual(['dos drop']);
+});
+
 test.each([
   ['head', HEAD],
   ['body', `${POST}{`],
@@ -136,6 +170,15 @@ test.each([
   ['never ends its requests', words(4), ['dos drop']],
 ] as const)('over TLS, a client that %s', async (_, script, expected) => {
   expect(await reported({ port: 443 }, script)).toEqual(expected);
+});
+
+test('a slow request over TLS still counts if its client closes after the server', async () => {
+  const script: Script = (line, scene) => {
+    words(2)(line, scene);
+    line.wait(3e6);
+    line.close('server');
+  };
+  expect(await reported({ port: 443, perSecond: 5 }, script)).toEqual(['dos drop']);
 });
 
 test('the idle connections of a pool are no attack', async () => {
