@@ -5,7 +5,7 @@
 import type { Answered } from '#runtime/actor.ts';
 import { persistence } from '../persistence/protocol.ts';
 import { unacked, unseenPolicies } from './ledger.ts';
-import type { Fx, State } from './state.ts';
+import type { Fx, Self, State } from './state.ts';
 
 const STATUS_DEADLINE_MS = 1000;
 
@@ -17,8 +17,13 @@ const isSettled = ({ drained, busCaughtUp, ledger }: State): boolean =>
   unseenPolicies(ledger) === 0;
 
 /** Only a source of this node ends its run. A center goes on serving the other sites when one of them has read its recording. */
-export const noteEnd = (state: State, fx: Fx): void => {
-  if (!state.endedAt.has(state.node)) return;
+export const onDrained = (
+  state: State,
+  message: Extract<Self, { kind: 'drained' }>,
+  fx: Fx,
+): void => {
+  if (state.node === undefined) return fx.stash(message);
+  if (message.node !== state.node) return;
   state.drained = true;
   fx.after(0, { kind: 'sweep' }, 'sweep');
 };

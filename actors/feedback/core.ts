@@ -11,13 +11,21 @@ import type { Answered, Core } from '#runtime/actor.ts';
 import { bus } from '#runtime/bus/protocol.ts';
 import { newReading, readOn, received, recognized, saved, saveNow } from '#runtime/bus/reading.ts';
 import { resumeAt } from '#runtime/bus/resuming.ts';
-import { completeIfSettled, noteEnd, onProjector, tellOpen } from './completion.ts';
+import { completeIfSettled, onDrained, onProjector, tellOpen } from './completion.ts';
 import type { FeedbackConfig } from './config.ts';
 import { applyDeadlines, ENDS_DEADLINE_MS, onBacklog } from './deadlines.ts';
 import { finish, newLedger, settle, takeChanges, unacked } from './ledger.ts';
 import { learning } from './protocol.ts';
 import { hear, recall } from './records.ts';
-import { type Commands, type Fx, HEARD, type HeardTopic, type Self, type State } from './state.ts';
+import {
+  type Commands,
+  type Fx,
+  HEARD,
+  type HeardTopic,
+  type Opened,
+  type Self,
+  type State,
+} from './state.ts';
 
 const DRAINED_SWEEP_MS = 100;
 const KEEP_HEIGHTS = 64;
@@ -45,12 +53,7 @@ const showLevels = (state: State, fx: Fx): void => {
   if (acceptance !== null) fx.gauge('acceptance', acceptance);
 };
 
-const opened = (
-  state: State,
-  message: Extract<Self, { kind: 'opened' }>,
-  fx: Fx,
-  atMs: number,
-): void => {
+const opened = (state: State, message: Opened, fx: Fx, atMs: number): void => {
   const { ledger } = state;
   for (const anomaly of message.open) ledger.open.set(anomaly.id, anomaly);
   for (const entry of message.heights) ledger.heights.set(entry.height, entry);
@@ -67,7 +70,7 @@ const opened = (
   }
   fx.after(state.config.sweepMs, { kind: 'sweep' }, 'sweep');
   state.node = message.node;
-  noteEnd(state, fx);
+  fx.unstash();
   fx.register(learning);
   showLevels(state, fx);
   fx.signal({ kind: 'ready' });
@@ -158,8 +161,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
     case 'detected':
       return remember(state, message);
     case 'drained':
-      state.endedAt.add(message.node);
-      return noteEnd(state, fx);
+      return onDrained(state, message, fx);
     case 'opened':
       return opened(state, message, fx, atMs);
     case 'recognized':
@@ -231,8 +233,7 @@ export const createCore = (crypto: Crypto): Core<FeedbackConfig, State, Self, Co
     roles: undefined,
     genesisS: 0,
     backlog: undefined,
-    node: '',
-    endedAt: new Set(),
+    node: undefined,
     drained: false,
     complete: false,
     busCaughtUp: false,

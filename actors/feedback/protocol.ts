@@ -45,7 +45,10 @@ export const REASON_BYTES_MAX = 256;
 export const feedback = address('feedback', {
   /** From the signer: it has taken a detection; `atMs` is Unix milliseconds. */
   detected: { contentHash: bytes(32), atMs: f64 },
-  /** From the signer: a finite source has ended and all `published` of its anomalies are on the bus. `node` is the signer's node. */
+  /**
+   * From the signer: a finite source has ended and all `published` of its anomalies are on the bus. `node` is the signer's node. A
+   * signer that names none runs an earlier release, and therefore on another node.
+   */
   drained: { published: u32, node: optional(str) },
   /**
    * Lists anomalies, newest first. `state` is a state's name, or '' for all. `before` (Unix ms, 0 = now) is the paging cursor.

@@ -62,6 +62,7 @@ export type Missed = {
 };
 
 export type Opened = {
+  readonly node: string;
   readonly missed: Missed;
   readonly genesis: Genesis;
   readonly bookmarks: { readonly [T in HeardTopic]: Bookmark };
@@ -75,7 +76,7 @@ export type Opened = {
 
 export type Self =
   | Incoming
-  | ({ readonly kind: 'opened'; readonly node?: string } & Opened)
+  | ({ readonly kind: 'opened' } & Opened)
   | ReadingSelf<HeardTopic>
   | { readonly kind: 'saved'; readonly records: readonly Finished[]; readonly missed: Missed }
   | { readonly kind: 'sweep' }
@@ -148,10 +149,8 @@ export type State = {
   genesisS: number;
   /** What has to be read before deadlines apply; undefined while no anomaly is overdue. */
   backlog: Backlog | undefined;
-  /** The name of this node, or '' until the store is open. */
+  /** The name of this node, or undefined until the store is open. */
   node: string | undefined;
-  /** The nodes whose finite source has ended. A signer that names none runs an earlier release, and so on another node. */
-  readonly endedAt: Set<string | undefined>;
   /** A finite source of this node has ended; the run is complete when all that it caused is settled. */
   drained: boolean;
   complete: boolean;

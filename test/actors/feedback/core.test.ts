@@ -27,6 +27,7 @@ import {
 import { NOTHING_STORED } from './stores.ts';
 
 const core = createCore(crypto);
+const { node } = NOTHING_STORED;
 const began = (settings: object = {}, timeMs = genesis.timeMs) => {
   const state = core.init(config.parse(settings));
   const fx = recorder<Self, Commands>(true);
@@ -177,7 +178,7 @@ test.each([
     const complete = (): boolean => completes(fx.take());
     const ends = { ok: true as const, value: { ends: [1], committed: [1] } };
     arrive('anomalies', anomaly());
-    core.step(state, { kind: 'drained', published: 1 }, fx, 12);
+    core.step(state, { kind: 'drained', published: 1, node }, fx, 12);
     core.step(state, { kind: 'ends', result: ends }, fx, 13);
     expect(complete()).toBe(false);
     arrive('commits', commit(0, 1, counts), commit(1, 1, counts));
@@ -247,26 +248,27 @@ test('an incident is remembered whose policy an agent has taken back for the sak
 /** The state of a run that has caused nothing, and in which one block was committed. */
 const settled = (): void => {
   arrive('commits', commit(0, 0), commit(1, 0));
-  core.step(state, { kind: 'drained', published: 0 }, fx, 12);
+  core.step(state, { kind: 'drained', published: 0, node }, fx, 12);
   core.step(state, { kind: 'ends', result: ok({ ends: [0], committed: [0] }) }, fx, 13);
 };
 
 test.each([
   ['north', false],
   [undefined, false],
-  ['center', true],
-])('a source that ends at %s ends the run of the center: %s', (node, isEnded) => {
-  const opened = { kind: 'opened', genesis, node: 'center', ...NOTHING_STORED } as const;
-  const drained = { kind: 'drained', published: 0, ...(node && { node }) } as const;
-  const ends = { kind: 'ends', result: ok({ ends: [0], committed: [0] }) } as const;
-  for (const order of [
-    [opened, drained],
-    [drained, opened],
-  ]) {
-    state = core.init(config.parse({ projectionWaitMs: 0 }));
-    for (const message of [...order, ends]) core.step(state, message, fx, 12);
-    expect(completes(fx.take())).toBe(isEnded);
-  }
+  [node, true],
+])('a source that ends at %s ends the run of the center: %s', (at, isEnded) => {
+  ({ state, fx } = began({ projectionWaitMs: 0 }));
+  core.step(state, { kind: 'drained', published: 0, ...(at && { node: at }) }, fx, 12);
+  core.step(state, { kind: 'ends', result: ok({ ends: [0], committed: [0] }) }, fx, 13);
+  expect(completes(fx.take())).toBe(isEnded);
+});
+
+test('the end of a source is put aside until the store is open', () => {
+  const early = core.init(config.parse({}));
+  const message = { kind: 'drained', published: 0, node } as const;
+  core.step(early, message, fx, 0);
+  expect(fx.take()).toEqual([{ effect: 'stash', message }]);
+  expect(began().said).toContainEqual({ effect: 'unstash' });
 });
 
 test('a node without a projector does not wait for SQL', () => {
@@ -317,7 +319,7 @@ test('a run does not wait for SQL for ever', () => {
 
 test('a run whose end is long in coming says what it waits for, less and less often', () => {
   arrive('anomalies', anomaly());
-  core.step(state, { kind: 'drained', published: 1 }, fx, 12);
+  core.step(state, { kind: 'drained', published: 1, node }, fx, 12);
   const told: object[] = [];
   for (let atMs = 1000; atMs < 200_000; atMs += 1000) {
     core.step(state, { kind: 'sweep' }, fx, atMs);

@@ -9,6 +9,7 @@ const UNREAD: Bookmark = { positions: [BEGINNING], lastRead: [] };
 
 /** What the store of a feedback says that has heard nothing yet. */
 export const NOTHING_STORED = {
+  node: 'center',
   ...{ open: [], heights: [], policies: [], outcomes: [], finished: [] },
   missed: { reports: [], acks: [], repeated: [], committedLate: [] },
   bookmarks: Object.fromEntries(HEARD.map((topic) => [topic, UNREAD])) as Record<
