@@ -214,9 +214,12 @@ const logStranger = (state: State, item: Item, detail: string, fx: Fx, atMs: num
 
 const WRONG_CLOCK =
   'records are rejected because their timestamps are far from the time at which the bus received them: ' +
-  'unless they were replayed, correct the clock of the producer with this key, or that of the bus';
+  'unless they were replayed or delayed by an outage of the bus, correct the clock of the producer with this key, or that of the bus';
 
-/** A site whose clock is wrong loses every detection, and its own log and status show nothing of that. */
+/**
+ * A site whose clock is wrong loses every detection, and its own log and status show nothing of that. A record that was in flight when
+ * Kafka went down looks the same, because it is sent until the broker answers. The signer sends that detection again with a new time.
+ */
 const logWrongClock = (state: State, chain: Chain, item: Item, fx: Fx, atMs: number): void => {
   const aheadMs = item.tsMs - item.sentMs;
   if (Math.abs(aheadMs) <= chain.context.parameters.blockTimeSkewMs) return;

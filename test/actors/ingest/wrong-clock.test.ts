@@ -16,3 +16,9 @@ test.each([3_600, -3_600])(
     expect(host.logged).toMatchObject([{ level: 'warn', text, fields }]);
   },
 );
+
+test('a record that Kafka appends only after an outage is not blamed on a clock alone', () => {
+  const host = ingestHost();
+  host.message(anomalyTx({}, { counter: 1, tsMs: host.driver.nowMs - 320_000 }));
+  expect(host.logged).toMatchObject([{ text: expect.stringContaining('outage') }]);
+});
