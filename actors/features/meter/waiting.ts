@@ -19,19 +19,19 @@ const REQUEST = {
   pending: 0x01,
   /** The initiator's newest segment began a request and did not end it. */
   unfinished: 0x02,
-  /** The initiator has added to a TLS request once after a pause, as a client does when it cancels or closes. */
+  /** The initiator has added to its request after a pause, at `S.requestUs`. A client does so once, when it cancels or closes. */
   added: 0x04,
   /** The initiator's receive window is zero. */
   full: 0x08,
   /** The remaining bits describe the whole flow. */
   stalled: 0x10,
-  answeredLate: 0x20,
+  waited: 0x20,
   reused: 0x40,
   /** The initiator's first payload in this flow began a request. */
   begun: 0x80,
   /** That payload was a TLS record, so the flow uses TLS even if its handshake was not seen. */
   encrypted: 0x100,
-  /** The initiator has added a few bytes after a pause, at `S.requestUs`. That is a stall, unless it closes at once. */
+  /** That addition is a stall, unless the initiator closes at once. */
   parting: 0x200,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
@@ -51,15 +51,15 @@ const beginsRequest = (view: DataView, at: number, bytes: number): boolean => {
   return NON_WEB_PORTS.has(view.getUint16(at + P.destinationPort, true));
 };
 
-/** The bit for `bytes` that the initiator adds after a pause to a request that has no response. */
-const additionOf = (slab: Float64Array, base: number, bytes: number): number => {
+/** How to judge `bytes` that the initiator adds after a pause to a request that has no response. */
+const blameOf = (slab: Float64Array, base: number, bytes: number): number => {
   const state = slab[base + S.request]!;
-  const isShort = bytes <= DRIP_BYTES_MAX;
-  // Without the handshake, only a record as short as an alert is excused. A slow request may outlast a flow.
-  const isAlert = (state & REQUEST.encrypted) !== 0 && isShort;
-  const isTls = isAlert || (slab[base + S.clues]! & CLUE.hello) !== 0;
-  if (isTls && (state & REQUEST.added) === 0) return REQUEST.added;
-  return isShort && (state & STALLING) === 0 ? REQUEST.parting : REQUEST.stalled;
+  if ((state & REQUEST.added) !== 0) return REQUEST.stalled;
+  if ((slab[base + S.clues]! & CLUE.hello) !== 0) return REQUEST.waited;
+  // Without the handshake, only a message as short as an alert is excused. A slow request may outlast a flow.
+  if (bytes > DRIP_BYTES_MAX) return REQUEST.stalled;
+  if ((state & REQUEST.encrypted) !== 0) return REQUEST.waited;
+  return (state & STALLING) === 0 ? REQUEST.waited | REQUEST.parting : REQUEST.stalled;
 };
 
 const heedRequest = (
@@ -82,13 +82,8 @@ const heedRequest = (
     const isOld = slab[base + S.syn] === 0;
     if (isOld && view.getUint8(at + P.speech) === SPEECH.secret) state |= REQUEST.encrypted;
   }
-  if (isNew) slab[base + S.requestUs] = timeUs;
-  if (isAfterPause && isNew) state |= REQUEST.reused;
-  else if (isAfterPause) {
-    const addition = additionOf(slab, base, bytes);
-    if (addition === REQUEST.parting) slab[base + S.requestUs] = timeUs;
-    state |= addition;
-  }
+  if (isNew || isAfterPause) slab[base + S.requestUs] = timeUs;
+  if (isAfterPause) state |= isNew ? REQUEST.reused : REQUEST.added | blameOf(slab, base, bytes);
   // Only contiguous data counts, so that a segment from far ahead cannot make the next ones look old.
   if ((isNew && !isFirst) || ahead <= bytes) slab[base + S.requestEnd] = sequence + bytes;
   const isHeaderAlone = (view.getUint8(at + P.marks) & PACKET_MARK.parts) !== 0;
@@ -104,7 +99,7 @@ const heedResponse = (slab: Float64Array, base: number, pauseUs: number): void =
   const state = slab[base + S.request]!;
   const isPending = (state & REQUEST.pending) !== 0;
   const isSlow = isPending ? isLate(slab, base, slab[base + S.lastUs]!) : pauseUs > AT_ONCE_US;
-  const blame = (state & STALLING) === 0 ? REQUEST.answeredLate : REQUEST.stalled;
+  const blame = (state & STALLING) === 0 ? REQUEST.waited : REQUEST.stalled;
   const isBlamed = isSlow || (state & REQUEST.parting) !== 0;
   slab[base + S.request] = (state & ~OF_NEWEST) | (isBlamed ? blame : 0);
 };
@@ -129,13 +124,12 @@ const heedEnd = (slab: Float64Array, base: number): void => {
 
 /**
  * A slow attack has to keep its connection open. So what a client sends just before it closes is whole and no stall, such as the alerts
- * of TLS or the Terminate of PostgreSQL.
+ * of TLS or the Terminate of PostgreSQL. The FIN may be feigned, so `added` stays set and the next addition is a stall.
  */
 const heedLeave = (slab: Float64Array, base: number): void => {
   const state = slab[base + S.request]!;
   if ((state & REQUEST.pending) === 0 || isLate(slab, base, slab[base + S.lastUs]!)) return;
-  const waited = (state & REQUEST.parting) === 0 ? 0 : REQUEST.answeredLate;
-  slab[base + S.request] = (state & ~REQUEST.parting) | REQUEST.begun | waited;
+  slab[base + S.request] = (state & ~REQUEST.parting) | REQUEST.begun;
 };
 
 /** Follows a segment that the flow has counted already, except for its flags, and that came `pauseUs` after the one before. */
@@ -148,15 +142,16 @@ export const heedSegment = (
   pauseUs: number,
 ): void => {
   const bytes = view.getUint32(at + P.payloadBytes, true);
+  const flags = view.getUint8(at + P.tcpFlags);
   if (bytes > 0 && forward) heedRequest(slab, base, view, at, bytes);
   else if (bytes > 0) heedResponse(slab, base, pauseUs);
-  else if (forward && view.getUint8(at + P.tcpFlags) === TCP_FLAG.ack) {
+  else if (forward && flags === TCP_FLAG.ack) {
     heedWindow(slab, base, view.getUint16(at + P.windowBytes, true), pauseUs);
   }
-  if ((view.getUint8(at + P.tcpFlags) & ENDING) === 0) return;
-  if (!forward) heedEnd(slab, base);
-  // A lone segment with payload and FIN may belong to a spoofed flood.
-  else if (bytes === 0 || slab[base + S.fwdDataPackets]! > 1) heedLeave(slab, base);
+  if (!forward && (flags & ENDING) !== 0) heedEnd(slab, base);
+  // A reset ends the flow, so nothing would show that it was feigned. A lone segment with payload and FIN may belong to a spoofed flood.
+  const isLone = bytes > 0 && slab[base + S.fwdDataPackets] === 1;
+  if (forward && (flags & ENDING) === TCP_FLAG.fin && !isLone) heedLeave(slab, base);
 };
 
 /** The CONTEXT bits of a finished flow. If its SYN is missing, the first request may have been seen only in part. */
@@ -167,6 +162,6 @@ export const pausesOf = (slab: Float64Array, base: number): number => {
   const isUnanswered =
     (state & REQUEST.pending) !== 0 &&
     (totalOf(slab, base + S.bwdLength) === 0 || isLate(slab, base, slab[base + S.lastUs]!));
-  const hasWaited = isUnanswered || (state & REQUEST.answeredLate) !== 0;
+  const hasWaited = isUnanswered || (state & REQUEST.waited) !== 0;
   return (hasWaited ? CONTEXT.waited : 0) | ((state & REQUEST.reused) === 0 ? 0 : CONTEXT.reused);
 };

@@ -43,6 +43,8 @@ export const WAIT = {
   added: 5,
   /** The client's zero window looks like a stall, but a burst may have filled it only for a moment. */
   full: 6,
+  /** Not stalled. The TLS client has given up its handshake and closed, so it cannot send more. */
+  parted: 7,
 } as const;
 
 /** The 32-bit words of an entry. They fill one cache line, so that a packet waits for memory only once. */

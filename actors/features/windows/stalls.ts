@@ -129,6 +129,8 @@ const readsNothing = ({ words }: Connections, at: number, p: Segment): boolean =
 /** Whether segment `p` is the first with which the client stalls its server in this conversation. */
 const isStalling = (table: Connections, at: number, p: Segment): boolean => {
   const wait = waitOf(table.words, at);
+  // New payload after a FIN shows that the FIN was feigned.
+  if (wait === WAIT.parted) return p.payloadBytes > 0;
   if ((wait === WAIT.added && isDrip(table, at, p)) || isEndlessHeader(table, at, p)) return true;
   if (wait === WAIT.stalled || wait === WAIT.suspected || wait === WAIT.full) return false;
   const state = table.words[at + E.state];
@@ -145,16 +147,21 @@ const heedWindow = ({ words, turn }: Connections, at: number): void => {
   setWait(words, at, turn.resumed ? WAIT.none : WAIT.stalled);
 };
 
-/**
- * Whether the initiator's segment `p` may belong to the end of a TLS connection, which is a few alerts and a FIN in the same second.
- * The FIN takes the stall back, because a slow attack has to keep its connection open.
- */
-const isParting = ({ words, turn }: Connections, at: number, p: Segment): boolean =>
+/** Whether the suspected stall may be the alerts with which a TLS client gives up on a server that has never responded. */
+const isParting = ({ words }: Connections, at: number): boolean =>
   waitOf(words, at) === WAIT.suspected &&
   words[at + E.state] === STATE.complete &&
   words[at + E.speech] === SPEECH.secret &&
-  turn.idleSeconds === 0 &&
-  p.payloadBytes <= WORD_BYTES_MAX;
+  words[at + E.answerBytes] === 0;
+
+/** A FIN in the same second as the alerts takes the stall back, because a slow attack has to keep its connection open. */
+const heedParting = ({ words, turn }: Connections, at: number, p: Segment): void => {
+  if (turn.idleSeconds > 0 || p.payloadBytes > WORD_BYTES_MAX) setWait(words, at, WAIT.stalled);
+  else if ((p.tcpFlags & TCP_FLAG.fin) !== 0) {
+    turn.resumed = turn.gaveUp = true;
+    setWait(words, at, WAIT.parted);
+  }
+};
 
 /** Follows a segment from either side, before its payload is counted. */
 export const heedWait = (table: Connections, at: number, p: Segment): void => {
@@ -162,10 +169,8 @@ export const heedWait = (table: Connections, at: number, p: Segment): void => {
   if (fromInitiator && p.payloadBytes > 0 && isRetransmission(table, at, p)) return;
   if (fromInitiator && p.windowBytes > 0 && waitOf(table.words, at) === WAIT.full) {
     heedWindow(table, at);
-  } else if (fromInitiator && isParting(table, at, p)) {
-    if ((p.tcpFlags & TCP_FLAG.fin) === 0) return;
-    table.turn.resumed = table.turn.gaveUp = true;
-    setWait(table.words, at, WAIT.none);
+  } else if (fromInitiator && isParting(table, at)) {
+    heedParting(table, at, p);
   } else if (fromInitiator && isStalling(table, at, p)) {
     table.turn.stalled = true;
     setWait(table.words, at, p.payloadBytes > 0 ? WAIT.suspected : WAIT.full);

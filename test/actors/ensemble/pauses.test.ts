@@ -99,10 +99,11 @@ const givesUp =
 
 const ALERT = '\x15\x03\x03'.padEnd(7, 'a');
 const OPENING = HELLO.padEnd(517, 'a');
+const LOGIN = '\0\0\0\x10\0\x03\0\0user\0a\0\0';
 
 test.each([
   ['a handshake, with two alerts as Java does', 443, givesUp(OPENING, [ALERT, ALERT])],
-  ['a login, with Terminate', 5432, givesUp('\0\0\0\x10\0\x03\0\0user\0a\0\0', ['X\0\0\0\x04'])],
+  ['a login, with Terminate', 5432, givesUp(LOGIN, ['X\0\0\0\x04'])],
   ['an idle connection, with an alert', 443, pooled(givesUp('', [DATA.padEnd(24, 'a')]))],
 ] as const)('a client of a server that hangs may give up %s', async (_, port, script) => {
   expect(await reported({ port, perSecond: 2 }, script)).toEqual([]);
@@ -179,6 +180,40 @@ test('a slow request over TLS still counts if its client closes after the server
     line.close('server');
   };
   expect(await reported({ port: 443, perSecond: 5 }, script)).toEqual(['dos drop']);
+});
+
+test('a slow request over TLS still counts if its client closes at the second pause', async () => {
+  const script: Script = (line, scene) => {
+    words(2)(line, scene);
+    line.close('client');
+  };
+  expect(await reported({ port: 443, perSecond: 5 }, script)).toEqual(['dos drop']);
+});
+
+test.each([
+  ['FIN', 443, OPENING, TCP_FLAG.fin | TCP_FLAG.ack],
+  ['FIN', 5432, LOGIN, TCP_FLAG.fin | TCP_FLAG.ack],
+  ['reset', 5432, LOGIN, TCP_FLAG.rst],
+])('a feigned %s hides no slow request to port %i', async (_, port, request, flags) => {
+  const script: Script = (line, { packets }) => {
+    send(line, request);
+    for (let n = 0; n < 4; n += 1) {
+      line.wait(10e6);
+      send(line, 'a');
+      // The server ignores a segment that is outside its window.
+      const word = packets.at(-2)!;
+      const timeUs = Math.round(line.nowUs());
+      packets.push({
+        ...word,
+        timeUs,
+        flags,
+        payload: 0,
+        text: '',
+        sequence: word.sequence! ^ 2e8,
+      });
+    }
+  };
+  expect(await reported({ port, perSecond: 2 }, script)).toEqual(['dos rate_limit']);
 });
 
 test('the idle connections of a pool are no attack', async () => {
