@@ -35,6 +35,8 @@ export const CONTEXT = {
   dismissed: 0x2000,
   /** The connection's start was not seen, and its first segment went from a lower port to an ephemeral one, as a server's do. */
   backwards: 0x4000,
+  /** An outage would explain the flow: the responder ended it at once without a response, or only the start of an upload arrived. */
+  outage: 0x8000,
 } as const;
 
 export const hasPresumedFlags = (flows: DataView, row: number): boolean =>
@@ -46,6 +48,9 @@ export const hidesOpenConnections = (flows: DataView, row: number): boolean =>
 
 export const hasWaited = (flows: DataView, row: number): boolean =>
   (FLOW.get.context(flows, row) & CONTEXT.waited) !== 0;
+
+export const mayBeOutage = (flows: DataView, row: number): boolean =>
+  (FLOW.get.context(flows, row) & CONTEXT.outage) !== 0;
 
 export const isOfLog = (flows: DataView, row: number): boolean =>
   (FLOW.get.context(flows, row) & CONTEXT.logged) !== 0;

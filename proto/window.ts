@@ -158,8 +158,8 @@ export const WINDOW = layoutOf({
   /** Counts by kind of the signs that the address attacks other hosts or has been compromised (intrusions.ts). */
   intrusions: 'u32',
   /**
-   * 1 where a source got web answers of many different sizes within one second of the span: it fetches different files. For a
-   * destination, see `copes`, which shares the byte because nodes of different versions must agree on the record's size.
+   * 1 where a source got web answers of many different sizes within one second of the span: it fetches different files. See also
+   * `copes` and `isTurnedAway`, which share the byte because nodes of different versions must agree on the record's size.
    */
   variedAnswers: 'u8',
   /** 1 where several clients are behind the address of the source, which for a destination is its topPeer. */
@@ -185,6 +185,12 @@ export const repeatedRequests = (view: DataView, row: number): number =>
 /** Whether the window is that of a web server which was seen to answer its requests promptly (coping.ts). */
 export const copes = (view: DataView, row: number): boolean =>
   windowSide(view, row) === 'destination' && WINDOW.get.variedAnswers(view, row) === 1;
+
+/** Whether this source has sent nothing because its server ends the connections at once. Such a source cannot have varied answers. */
+export const isTurnedAway = (view: DataView, row: number): boolean =>
+  windowSide(view, row) === 'source' &&
+  WINDOW.get.variedAnswers(view, row) === 1 &&
+  WINDOW.get.payloadBytes(view, row) === 0;
 
 /** Whether the window's address is private, named, or at the site of its busiest peer. */
 export const isInternal = (view: DataView, row: number, home: HomeNetworks): boolean => {

@@ -9,7 +9,7 @@ import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
 import { type Finding, findingAt } from './findings.ts';
 import { type Growth, grown, postpone } from './growth.ts';
-import { isDenial, isHarmlessRise } from './incident.ts';
+import { isDenial, isExcused } from './incident.ts';
 import { type Incidents, isFlooding, sight } from './incidents.ts';
 import { continuesFlood } from './lasting-floods.ts';
 import { ENGINES, type Engine } from './protocol.ts';
@@ -181,8 +181,8 @@ const withRecalled = (
   for (const { opinion, threat, verdict } of heard) {
     if ((opinion.engine === 'ml') !== isFlow || opinion.score < RECALLED_FROM) continue;
     const place = { findings: verdict.findings, subject: row, threat };
-    const isExcused = subject.isForgeable === true || isHarmlessRise(opinion.engine, subject);
-    remember(recall, keys, opinion, place, isExcused ? '' : suspect, subject.lastMs);
+    const isSpared = subject.isForgeable === true || isExcused(opinion.engine, threat, subject);
+    remember(recall, keys, opinion, place, isSpared ? '' : suspect, subject.lastMs);
   }
   return opinions;
 };

@@ -73,8 +73,12 @@ const FLOOD_RULE_FROM = 0.9;
 export const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
 
 /** In a server's window, `math` sees only that the traffic has risen. That is no evidence against a client while the server copes. */
-export const isHarmlessRise = (engine: Engine, subject: Subject): boolean =>
+const isHarmlessRise = (engine: Engine, subject: Subject): boolean =>
   engine === 'math' && subject.isCoping === true;
+
+/** Whether the engine's score is no evidence against the source, although it counts for the report. */
+export const isExcused = (engine: Engine, threat: Threat, subject: Subject): boolean =>
+  isHarmlessRise(engine, subject) || (isDenial(threat) && subject.mayBeOutage === true);
 
 /** The engines that flagged this source. If `source` is '', the engines that flagged any part of the incident. */
 export const accusersOf = ({ accusers }: Incident, source: string): Engine[] =>
@@ -134,8 +138,8 @@ const addStanding = (incident: Incident, { subject, vote, ofOthers }: Sighting):
   incident.accusers.set(source, accusers);
   for (const { engine, score } of vote.voices) {
     const from = engine === 'rules' && isDenial(vote.threat) ? FLOOD_RULE_FROM : ACCUSES_FROM;
-    if (score < from || ofOthers?.includes(engine) || isHarmlessRise(engine, subject)) continue;
-    accusers.add(engine);
+    if (score < from || ofOthers?.includes(engine)) continue;
+    if (!isExcused(engine, vote.threat, subject)) accusers.add(engine);
   }
 };
 

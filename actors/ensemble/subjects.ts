@@ -1,5 +1,5 @@
 /** Extracts the facts of an incident from a flow or a window: who did what to whom. */
-import { CONTEXT, hasPresumedFlags } from '#proto/context.ts';
+import { CONTEXT, hasPresumedFlags, mayBeOutage } from '#proto/context.ts';
 import {
   F,
   FEATURE_NAMES,
@@ -20,7 +20,7 @@ import type { Json } from '#proto/json.ts';
 import { nameAt } from '#proto/known-addresses.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
-import { copes, networkOf } from '#proto/window.ts';
+import { copes, isTurnedAway, networkOf } from '#proto/window.ts';
 
 /** Evidence from TCP that a source address is real. All fields are 0 for traffic that can be spoofed. */
 export type Proof = {
@@ -57,6 +57,8 @@ export type Subject = {
   readonly isForgeable?: boolean;
   /** The window is that of a web server which answers promptly, so a rise of its traffic does not count towards a drop. */
   readonly isCoping?: boolean;
+  /** The traffic may be that of a legitimate client during an outage, so it does not count towards a drop for a flood. */
+  readonly mayBeOutage?: boolean;
   /** tcp, udp, icmp or ''. */
   readonly protocol: string;
   /** Activity that is possible only if the source receives the target's responses. */
@@ -115,6 +117,7 @@ export const flowSubject = (view: DataView, row: number): Subject => {
     ports: port > 0 ? [port] : [],
     protocol: PROTOCOLS[protocol] ?? '',
     isShared: (get.context(view, row) & CONTEXT.shared) !== 0,
+    mayBeOutage: mayBeOutage(view, row),
     proof:
       flowHandshake(view, row) === 'complete' && !hasPresumedFlags(view, row) ? PROVEN : UNPROVEN,
     firstMs: flowFirstMs(view, row),
@@ -262,6 +265,7 @@ const hostSubject = (view: DataView, row: number): Subject => {
     isShared: get.sharedSource(view, row) === 1,
     isForgeable: get.forgeableSource(view, row) === 1,
     isCoping: copes(view, row),
+    mayBeOutage: isTurnedAway(view, row),
     protocol,
     proof: proofOf(view, row, protocol),
     firstMs: get.firstMs(view, row),
@@ -302,6 +306,7 @@ export const windowFacts = (
   address: formatIp(WINDOW.address.address(view, row)),
   topPeer: formatIp(WINDOW.address.topPeer(view, row)),
   ...homeFacts(view, row, home),
+  ...(isTurnedAway(view, row) && { outage: 1 }),
 });
 
 /** The vector by the names of its features, and where the flow begins in its capture. */
@@ -318,6 +323,7 @@ export const flowFacts = (
     lastUs: FLOW.get.lastUs(view, row),
     handshake: flowHandshake(view, row),
     ...(hasPresumedFlags(view, row) && { presumedFlags: 1 }),
+    ...(mayBeOutage(view, row) && { outage: 1 }),
     origin: {
       file: FLOW.get.fileIndex(view, row),
       number: FLOW.get.originNumber(view, row),

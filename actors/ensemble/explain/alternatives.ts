@@ -127,6 +127,8 @@ const coping = z.object({
 
 const forgeable = z.object({ subject: z.object({ forgeableSource: z.literal(1) }) });
 
+const outage = z.object({ subject: z.object({ outage: z.literal(1) }) });
+
 /** Further reasons that may have prevented a drop; see `isDroppable`. */
 const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
   const accusers = accusersIn(evidence) ?? accusersOfVote(payload);
@@ -134,6 +136,9 @@ const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
   if (!lacksRule && accusers.length >= ACCUSERS_MIN) return '';
   if (forgeable.safeParse(evidence).success) {
     return '; this window does not count towards a drop, because another machine could have forged part of its traffic';
+  }
+  if (payload.type === 'dos' && outage.safeParse(evidence).success) {
+    return '; this traffic does not count towards a drop, because a legitimate client causes the same during an outage';
   }
   if (lacksRule) return ', or no rule reported it by itself';
   const isExcused = accusersOfVote(payload).includes('math') && coping.safeParse(evidence).success;

@@ -12,11 +12,22 @@ const EXCHANGE_BYTES_MAX = 65_536;
 /** One long poll must not outweigh hundreds of prompt responses. */
 const WAIT_MAX_S = 2;
 
+/** Times are whole seconds. */
+const AT_ONCE_S = 1;
+
+/**
+ * Whether the server ends a new connection without a response, as a proxy does that has no backend. That makes its clients retry, so it
+ * is the cause of their traffic rather than harm that they have done.
+ */
+const turnsAway = (turn: Turn): boolean =>
+  turn.closed && !turn.fromInitiator && turn.answerBytes === 0 && turn.seconds <= AT_ONCE_S;
+
 /**
  * Counts a packet for its client or its server. A response counts with the next request or at the close. Times are whole
  * seconds, so a wait of 10 ms counts as one second in one case out of a hundred, which adds up to the same.
  */
 export const countService = (host: Host, turn: Turn, payloadBytes: number): void => {
+  if (turnsAway(turn)) plus(host, C.served);
   if (!isWeb(turn)) return;
   // A server's event streams to its other clients pause within a response too, so such pauses count only for the client.
   if (turn.waitedSeconds > 0 && (host.side === 'source' || turn.lastAnswerBytes === payloadBytes)) {
@@ -32,6 +43,15 @@ const MEAN_WAIT_MAX_S = 0.1;
 const UNDER_WAY_MAX = 100;
 /** A few stalled connections are clients on bad links. */
 const STALLS_MAX = 8;
+
+const TURNED_AWAY_SHARE_MIN = 0.9;
+
+/** Whether nearly all connections ended before any request. Clients of a server that speaks first, such as MySQL, then send nothing. */
+const isTurningAway = (host: Host, second: number): boolean => {
+  const sum = (counter: number): number =>
+    sumOf(host, FINE, second - FINE_BUCKETS + 1, second, counter);
+  return sum(C.requests) <= 0 && sum(C.served) > TURNED_AWAY_SHARE_MIN * sum(C.handshakes);
+};
 
 /** Judges the ten seconds up to `second`, whatever the span of the window, because one second has too few samples. */
 const isCoping = (host: Host, second: number): boolean => {
@@ -71,14 +91,17 @@ type Known = {
 };
 
 /**
- * Marks the window of a server that copes, and withdraws the repeated requests of a client that is served promptly at a moderate rate.
- * Flow records and logs do not show how long a response took.
+ * Marks the window of a server that copes and that of a client that is turned away. Also withdraws the repeated requests of a client that
+ * is served promptly at a moderate rate. Flow records and logs do not show how long a response took.
  */
 export const describeService = (windows: Known, host: Host, view: DataView, row: number): void => {
   const { second, settings, isOfFlows } = windows;
   if (isOfFlows) return;
   if (host.side === 'destination') {
-    if (isCoping(host, second)) WINDOW.set.variedAnswers(view, row, 1);
+    const isUnharmed = isCoping(host, second) || isTurningAway(host, second);
+    if (isUnharmed) WINDOW.set.variedAnswers(view, row, 1);
+  } else if (WINDOW.get.payloadBytes(view, row) === 0) {
+    if (isTurningAway(host, second)) WINDOW.set.variedAnswers(view, row, 1);
   } else if (WINDOW.get.repeats(view, row) > 0 && !settings.repeatsBySize) {
     if (isModerate(host, second) && isCoping(host, second)) WINDOW.set.repeats(view, row, 0);
   }

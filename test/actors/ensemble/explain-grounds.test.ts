@@ -88,6 +88,14 @@ test.for(['brute_force', 'dos'] as const)(
   },
 );
 
+test('where an outage would explain the traffic, that is the reason for no drop', () => {
+  const engines = [voice('rules', 0.98, 0.6), voice('math', 0.9, 0.4)];
+  const payload = payloadOf({ type: 'dos', dst_ip: TARGET, spoofable: true, engines });
+  const evidence = { settings, unreached, accusers: [], subject: { outage: 1 } };
+  const anomaly = anomalyOf('dos', { payload, evidence });
+  expect(explain(knownOf({ anomaly }), SITE).alternatives.join(' ')).toContain('during an outage');
+});
+
 test('an expected callback is allowed at its server', () => {
   const judgement = { word: 'expected', by: 'anna', reason: '', atMs: AT_MS };
   const anomaly = anomalyOf('malware_c2', { policy: null }, { judgement });

@@ -114,11 +114,8 @@ test('the same alerts are an attack if the client keeps the connection open', as
   expect(await reported({ port: 443, perSecond: 2 }, script)).toEqual(['dos drop']);
 });
 
-test.each([
-  ['head', HEAD],
-  ['body', `${POST}{`],
-])('a client that leaves the %s of its requests unfinished is dropped', async (_, request) => {
-  expect(await reported({ port: 80 }, hangs(request, 'client'))).toEqual(['dos drop']);
+test('a client that leaves the head of its requests unfinished is dropped', async () => {
+  expect(await reported({ port: 80 }, hangs(HEAD, 'client'))).toEqual(['dos drop']);
 });
 
 test('a client whose requests are answered late is not reported', async () => {

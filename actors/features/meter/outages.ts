@@ -1,0 +1,48 @@
+/**
+ * Flows that an outage makes of a legitimate client's requests. An attack can have the same ones, so they are reported as usual, but do
+ * not count towards a drop.
+ */
+import { CONTEXT } from '#proto/context.ts';
+import { PACKET, TCP_FLAG } from '#proto/flow-batch.ts';
+import { S, totalOf } from './state.ts';
+
+const { offset: P } = PACKET;
+
+/** A server that gives up on a slow or idle client waits longer than this. */
+const AT_ONCE_US = 2_000_000;
+
+/**
+ * Whether the segment begins an upload and does not end it. On a path that loses large packets (an MTU black hole), headers that are
+ * sent separately arrive, and the body does not. Only GET and HEAD have a hash in `domainTail`.
+ */
+const beginsUpload = (view: DataView, at: number): boolean =>
+  view.getUint8(at + P.unfinished) === 1 && view.getUint32(at + P.domainTail, true) === 0;
+
+/** Whether the responder's segment ends a new connection without a response, as a proxy does that has no backend. */
+const turnsAway = (slab: Float64Array, base: number, view: DataView, at: number): boolean =>
+  (view.getUint8(at + P.tcpFlags) & (TCP_FLAG.fin | TCP_FLAG.rst)) !== 0 &&
+  slab[base + S.syn]! > 1 &&
+  slab[base + S.fin] === 0 &&
+  slab[base + S.rst] === 0 &&
+  totalOf(slab, base + S.bwdLength) === 0 &&
+  slab[base + S.lastUs]! - slab[base + S.firstUs]! <= AT_ONCE_US;
+
+/** Follows a segment that the flow has counted already, except for its flags. `newBytes` is its payload without what was resent. */
+export const heedOutage = (
+  slab: Float64Array,
+  base: number,
+  view: DataView,
+  at: number,
+  forward: boolean,
+  newBytes: number,
+): void => {
+  const context = slab[base + S.context]!;
+  if (!forward && turnsAway(slab, base, view, at)) {
+    slab[base + S.context] = context | CONTEXT.outage;
+  } else if (newBytes > 0 && forward && slab[base + S.fwdDataPackets] === 1) {
+    // This request may have crossed the responder's FIN, so it does not clear the bit.
+    if (beginsUpload(view, at)) slab[base + S.context] = context | CONTEXT.outage;
+  } else if (newBytes > 0 && slab[base + S.fin] === 0 && slab[base + S.rst] === 0) {
+    slab[base + S.context] = context & ~CONTEXT.outage;
+  }
+};
