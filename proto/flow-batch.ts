@@ -66,7 +66,7 @@ export const PACKET = layoutOf({
   tcpAcknowledgement: 'u32',
   /**
    * For DNS, the registered domain of the query (DOMAIN_LETTERS). For an HTTP request, the head is a hash of its path. For GET and
-   * HEAD, the tail is a hash of its URL and range.
+   * HEAD, the tail is a hash of its URL and range. For a redirect, it is that of the request that follows it.
    */
   domainHead: 'u32',
   domainTail: 'u32',

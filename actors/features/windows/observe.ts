@@ -33,7 +33,7 @@ import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteVisit } from './outage.ts';
 import { isLateRequest, recallSynAck, swapRoles } from './overtaken.ts';
-import { noteRepeat } from './repeats.ts';
+import { noteRedirect, noteRepeat } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
 import { followRoutine, noteFleet } from './routines.ts';
 import { isSought, noteSearch } from './searches.ts';
@@ -253,9 +253,11 @@ const takeBack = (
 
 /** Counts a responder's packet, with its receiver as the conversation's source and its sender as the destination. */
 const onAnswer = (windows: Windows, view: DataView, row: number, turn: Turn): void => {
-  if (!isEventful(turn)) return;
-  const { sourceAt, destinationAt, destinationHash } = windows.segment;
+  const { sourceAt, destinationAt, destinationHash, redirectHash } = windows.segment;
+  if (!isEventful(turn) && redirectHash === 0) return;
   const beginner = open(windows, 'source', destinationHash, view, destinationAt);
+  if (beginner !== undefined && redirectHash !== 0) noteRedirect(beginner.repeats, redirectHash);
+  if (!isEventful(turn)) return;
   const target = isGroup(view, sourceAt) ? undefined : senderAsTarget(windows, view);
   countParties(windows, view, beginner, target, turn);
   if (!turn.answered) return;

@@ -95,6 +95,11 @@ const noteFetch = ({ fetches }: Repeats, hash: number): void => {
   fetches.newest = hash;
 };
 
+/** Takes back a fetch that the server redirects to itself. Clients follow such a loop many times for each request. */
+export const noteRedirect = ({ fetches }: Repeats, hash: number): void => {
+  if (hash === fetches.newest) fetches.length = Math.max(0, fetches.length - 1);
+};
+
 /** Replaces the hash of a fetch if only sizes are compared. */
 const ANY_FETCH = 1;
 

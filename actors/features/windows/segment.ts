@@ -27,6 +27,8 @@ export type Segment = {
   nameHash: number;
   /** Hash of the URL and range of a plain GET or HEAD request; 0 = none. */
   fetchHash: number;
+  /** For a redirect, the `fetchHash` of the request that follows it; 0 = none. */
+  redirectHash: number;
   clientHash: number;
   /** The code of the intrusion that the payload shows; 0 = none. */
   intrusion: number;
@@ -66,6 +68,7 @@ export const newSegment = (home = NO_NETWORKS): Segment => ({
   isShared: false,
   nameHash: 0,
   fetchHash: 0,
+  redirectHash: 0,
   clientHash: 0,
   intrusion: 0,
   windowBytes: 0,
@@ -126,6 +129,7 @@ export const readSegment = (p: Segment, view: DataView, row: number, second: num
     p.speech === SPEECH.updates || (view.getUint32(at + P.doubts, true) & DOUBT.shares) !== 0;
   p.nameHash = view.getUint32(at + P.nameHash, true);
   p.fetchHash = p.speech === SPEECH.webRequest ? view.getUint32(at + P.domainTail, true) : 0;
+  p.redirectHash = p.speech === SPEECH.webAnswer ? view.getUint32(at + P.domainTail, true) : 0;
   p.clientHash = view.getUint32(at + P.clientHash, true);
   p.intrusion = view.getUint8(at + P.intrusion);
   p.ttl = view.getUint8(at + P.ttl);

@@ -84,6 +84,16 @@ const fetchHashOf = (head: string): number => {
   return hashOfLetters(fetch + (RANGE.exec(head)?.[0] ?? ''));
 };
 
+/** A redirect to HTTPS often keeps the path too, but is no loop. */
+const REDIRECT =
+  /^HTTP\/1\.[01] 30[12378] .*?\r\nLocation: (?:http:\/\/[^/\r]{1,100})?(\/[^ \r]*)/is;
+
+/** The hash of the GET request with which a client follows this response; 0 if it is no redirect. */
+const nextFetchHashOf = (head: string): number => {
+  const target = REDIRECT.exec(head)?.[1];
+  return target === undefined ? 0 : hashOfLetters(`GET ${target}`);
+};
+
 const ofRequest = (head: string, out: DataView, base: number): number => {
   const found = REQUEST.exec(head);
   if (found === null) return CLUE.asks;
@@ -297,7 +307,9 @@ const cluesAt = (
   if (speech === SPEECH.webAnswer || speech === SPEECH.webError) {
     const head = text.slice(0, HEAD_BYTES);
     putAnswerDoubts(head, out, base);
-    return speech === SPEECH.webAnswer ? ofAnswer(view, at, end, head) : 0;
+    if (speech !== SPEECH.webAnswer) return 0;
+    out.setUint32(base + P.domainTail, nextFetchHashOf(head), true);
+    return ofAnswer(view, at, end, head);
   }
   if (speech === SPEECH.secret) {
     return view.getUint8(at) === HANDSHAKE ? ofHandshake(view, at, end, out, base) : 0;

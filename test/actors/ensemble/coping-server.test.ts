@@ -153,3 +153,15 @@ test('a flood of the home page is reported although its requests claim to open W
   };
   expect(await actionsOf(flood)).toEqual(['rate_limit']);
 });
+
+test.each([
+  ['/health', 'rate_limit'],
+  ['http://shop.example/health', 'rate_limit'],
+  ['https://shop.example/health', 'drop'],
+])('a client that repeats /health and is redirected to %s: %s', async (location, action) => {
+  const redirect: Answer = (line) => {
+    line.wait(300_000);
+    line.say('server', 300, `HTTP/1.1 301 Moved\r\nLocation: ${location}\r\n\r\n`);
+  };
+  expect(await actionsOf(polling(GET, redirect))).toEqual([action]);
+});
