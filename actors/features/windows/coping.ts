@@ -15,10 +15,7 @@ const WAIT_MAX_S = 2;
 /** Times are whole seconds. */
 const AT_ONCE_S = 1;
 
-/**
- * Whether the server ends a new connection without a response, as a proxy does that has no backend. That makes its clients retry, so it
- * is the cause of their traffic rather than harm that they have done.
- */
+/** Whether the server ends a new connection without a response, as a proxy does that has no backend or is at its limit. */
 const turnsAway = (turn: Turn): boolean =>
   turn.closed && !turn.fromInitiator && turn.answerBytes === 0 && turn.seconds <= AT_ONCE_S;
 
@@ -27,7 +24,7 @@ const turnsAway = (turn: Turn): boolean =>
  * seconds, so a wait of 10 ms counts as one second in one case out of a hundred, which adds up to the same.
  */
 export const countService = (host: Host, turn: Turn, payloadBytes: number): void => {
-  if (turnsAway(turn)) plus(host, C.served);
+  if (turnsAway(turn)) plus(host, C.turnedAway);
   if (!isWeb(turn)) return;
   // A server's event streams to its other clients pause within a response too, so such pauses count only for the client.
   if (turn.waitedSeconds > 0 && (host.side === 'source' || turn.lastAnswerBytes === payloadBytes)) {
@@ -50,7 +47,19 @@ const TURNED_AWAY_SHARE_MIN = 0.9;
 const isTurningAway = (host: Host, second: number): boolean => {
   const sum = (counter: number): number =>
     sumOf(host, FINE, second - FINE_BUCKETS + 1, second, counter);
-  return sum(C.requests) <= 0 && sum(C.served) > TURNED_AWAY_SHARE_MIN * sum(C.handshakes);
+  return sum(C.requests) <= 0 && sum(C.turnedAway) > TURNED_AWAY_SHARE_MIN * sum(C.handshakes);
+};
+
+/**
+ * The connections that were turned away in seconds without any response. An outage is the cause of such retries. A server that goes on
+ * answering is at its limit instead, and a flood may have brought it there.
+ */
+const lostToOutage = (host: Host, second: number): number => {
+  let count = 0;
+  for (let at = second - FINE_BUCKETS + 1; at <= second; at += 1) {
+    if (sumOf(host, FINE, at, at, C.served) === 0) count += sumOf(host, FINE, at, at, C.turnedAway);
+  }
+  return count;
 };
 
 /** Judges the ten seconds up to `second`, whatever the span of the window, because one second has too few samples. */
@@ -60,12 +69,13 @@ const isCoping = (host: Host, second: number): boolean => {
   const requests = sum(C.requests);
   if (requests <= 0 || sum(C.stalls) >= STALLS_MAX) return false;
   const served = sum(C.served);
-  const expected = Math.max(UNDER_WAY_MAX, served);
+  const ended = served + lostToOutage(host, second);
+  const expected = Math.max(UNDER_WAY_MAX, ended);
   // A server whose backlog is full ignores a SYN, and the client sends it again after a second.
   const connectingS = Math.max(0, sum(C.synOnly) - sum(C.synAck) - UNDER_WAY_MAX);
   return (
-    Math.max(requests, sum(C.handshakes)) - served <= expected &&
-    sum(C.waitedS) + connectingS <= MEAN_WAIT_MAX_S * expected &&
+    Math.max(requests, sum(C.handshakes)) - ended <= expected &&
+    sum(C.waitedS) + connectingS <= MEAN_WAIT_MAX_S * Math.max(UNDER_WAY_MAX, served) &&
     sum(C.payloadBytes) <= EXCHANGE_BYTES_MAX * expected
   );
 };

@@ -45,6 +45,7 @@ export const COUNTERS = [
   'botConnections',
   'botRepeats',
   'seenRefusals',
+  'turnedAway',
 ] as const;
 export type Counter = (typeof COUNTERS)[number];
 

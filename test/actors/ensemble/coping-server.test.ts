@@ -19,11 +19,13 @@ type Service = {
   readonly bytes: number;
   readonly status?: number;
   readonly tripUs?: number;
+  /** The server answers one in so many connections, and closes the others at once. */
+  readonly oneIn?: number;
 };
 
 /** After a time with three visits a second, a stranger looks up 100 different objects a second, each over a connection of its own. */
 const batch =
-  ({ waitMs, bytes, status = 200, tripUs = 500 }: Service) =>
+  ({ waitMs, bytes, status = 200, tripUs = 500, oneIn = 1 }: Service) =>
   (scene: Scene): void => {
     for (let k = -VISITS; k < 1_200; k += 1) {
       const isQuiet = k < 0;
@@ -39,6 +41,10 @@ const batch =
       });
       line.open();
       line.say('client', 120, `GET /?id=${10_000 + k} HTTP/1.1\r\n`);
+      if (!isQuiet && k % oneIn !== 0) {
+        line.close('server');
+        continue;
+      }
       line.wait(1_000 * (isQuiet ? 5 : waitMs));
       line.say('server', isQuiet ? 700 : bytes, `HTTP/1.1 ${isQuiet ? 200 : status} `);
       line.close('client');
@@ -50,6 +56,7 @@ test.each<[string, string, Service]>([
   ['takes 300 ms', 'drop', { waitMs: 300, bytes: 700 }],
   ['no longer answers', 'drop', { waitMs: 5, bytes: 0 }],
   ['fails at once', 'drop', { waitMs: 5, bytes: 700, status: 502 }],
+  ['is at its limit', 'drop', { waitMs: 200, bytes: 700, oneIn: 4 }],
   ['has to send large files', 'drop', { waitMs: 5, bytes: 80_000 }],
 ])('the only busy client of a server that %s: %s', async (_, action, service) => {
   expect(await actionsOf(batch(service))).toEqual([action]);
