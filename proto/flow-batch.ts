@@ -108,9 +108,12 @@ export const PACKET = layoutOf({
   nameBytes: 'u8',
   /** The kind of intrusion sign in the packet (intrusions.ts); 0 = none. */
   intrusion: 'u8',
-  /** 1 where a web request begins here and is not seen to end. */
+  /** One of UNFINISHED. */
   unfinished: 'u8',
 });
+
+/** Where a web request stops that begins in a packet and is not seen to end. */
+export const UNFINISHED = { no: 0, midway: 1, beforeBody: 2 } as const;
 
 /**
  * The first twelve characters of a domain are stored as two six-digit numbers in base 39, most significant digit first. A digit is

@@ -3,8 +3,9 @@
  * not count towards a drop.
  */
 import { CONTEXT } from '#proto/context.ts';
-import { PACKET, TCP_FLAG } from '#proto/flow-batch.ts';
+import { PACKET, TCP_FLAG, UNFINISHED } from '#proto/flow-batch.ts';
 import { S, totalOf } from './state.ts';
+import { leavesUnsent } from './waiting.ts';
 
 const { offset: P } = PACKET;
 
@@ -12,11 +13,11 @@ const { offset: P } = PACKET;
 const AT_ONCE_US = 2_000_000;
 
 /**
- * Whether the segment begins an upload and does not end it. On a path that loses large packets (an MTU black hole), headers that are
- * sent separately arrive, and the body does not. Only GET and HEAD have a hash in `domainTail`.
+ * Whether the segment has the headers of an upload and nothing else. On a path that loses large packets (an MTU black hole), headers that
+ * are sent separately arrive, and the body does not.
  */
 const beginsUpload = (view: DataView, at: number): boolean =>
-  view.getUint8(at + P.unfinished) === 1 && view.getUint32(at + P.domainTail, true) === 0;
+  view.getUint8(at + P.unfinished) === UNFINISHED.beforeBody;
 
 /** Whether the responder's segment ends a new connection without a response, as a proxy does that has no backend. */
 const turnsAway = (slab: Float64Array, base: number, view: DataView, at: number): boolean =>
@@ -43,6 +44,8 @@ export const heedOutage = (
     // This request may have crossed the responder's FIN, so it does not clear the bit.
     if (beginsUpload(view, at)) slab[base + S.context] = context | CONTEXT.outage;
   } else if (newBytes > 0 && slab[base + S.fin] === 0 && slab[base + S.rst] === 0) {
+    slab[base + S.context] = context & ~CONTEXT.outage;
+  } else if (forward && leavesUnsent(slab, base, view, at)) {
     slab[base + S.context] = context & ~CONTEXT.outage;
   }
 };

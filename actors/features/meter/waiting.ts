@@ -87,7 +87,7 @@ const heedRequest = (
   // Only contiguous data counts, so that a segment from far ahead cannot make the next ones look old.
   if ((isNew && !isFirst) || ahead <= bytes) slab[base + S.requestEnd] = sequence + bytes;
   const isHeaderAlone = (view.getUint8(at + P.marks) & PACKET_MARK.parts) !== 0;
-  if (isHeaderAlone || view.getUint8(at + P.unfinished) === 1) state |= REQUEST.unfinished;
+  if (isHeaderAlone || view.getUint8(at + P.unfinished) !== 0) state |= REQUEST.unfinished;
   slab[base + S.request] = state | REQUEST.pending;
 };
 
@@ -153,6 +153,18 @@ export const heedSegment = (
   const isLone = bytes > 0 && slab[base + S.fwdDataPackets] === 1;
   if (forward && (flags & ENDING) === TCP_FLAG.fin && !isLone) heedLeave(slab, base);
 };
+
+/** Whether the initiator's segment is a FIN that follows an unfinished request without a gap, so that the rest was never sent. */
+export const leavesUnsent = (
+  slab: Float64Array,
+  base: number,
+  view: DataView,
+  at: number,
+): boolean =>
+  (view.getUint8(at + P.tcpFlags) & TCP_FLAG.fin) !== 0 &&
+  (slab[base + S.request]! & REQUEST.unfinished) !== 0 &&
+  view.getUint32(at + P.tcpSequence, true) === slab[base + S.requestEnd]! >>> 0 &&
+  isLate(slab, base, slab[base + S.lastUs]!);
 
 /** The CONTEXT bits of a finished flow. If its SYN is missing, the first request may have been seen only in part. */
 export const pausesOf = (slab: Float64Array, base: number): number => {

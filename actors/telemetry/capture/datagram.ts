@@ -18,7 +18,7 @@ import { putNamedAddresses } from './named-address.ts';
 import { DNS_PORT, putQuestion } from './question.ts';
 import { keptEndOf, speechAt } from './speech.ts';
 import { insideOf, NO_TUNNEL, type Trust } from './tunnel.ts';
-import { isUnfinished } from './web-marks.ts';
+import { unfinishedOf } from './web-marks.ts';
 import { putWords } from './words.ts';
 
 const { offset: P, size: SIZE } = PACKET;
@@ -175,8 +175,8 @@ const tcp = (frame: Frame, end: number, out: DataView, base: number): void => {
     const text = webTextAt(view, payloadAt, kept, speech);
     upper.marks |= putWords(view, payloadAt, kept, speech, out, base, text);
     putClues(view, payloadAt, kept, speech, out, base, text);
-    if (speech === SPEECH.webRequest && isUnfinished(text, upper.bytes)) {
-      out.setUint8(base + P.unfinished, 1);
+    if (speech === SPEECH.webRequest) {
+      out.setUint8(base + P.unfinished, unfinishedOf(text, upper.bytes));
     }
     // Over TCP the length of the message comes first (RFC 1035, 4.2.2).
     if (isDns(out, base)) putQuestion(view, payloadAt + 2, kept, out, base);

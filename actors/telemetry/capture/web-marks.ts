@@ -2,7 +2,7 @@
  * Classifies a web request by what it costs its server, and by whether a person is likely to read the response, as bits of
  * PACKET_MARK.
  */
-import { PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
+import { PACKET_MARK, SPEECH, UNFINISHED } from '#proto/flow-batch.ts';
 import { lettersAt, webTextAt } from './letters.ts';
 
 /** A request for the home page. Floods add a random query to bypass caches. */
@@ -51,13 +51,16 @@ const isHeaderAlone = (view: DataView, at: number, end: number): boolean =>
 
 const BODY_LENGTH = /\r\ncontent-length: *(\d{1,15})/i;
 
-/** Whether the server has to wait for more after a segment of `bytes` that begins a request with `text`. */
-export const isUnfinished = (text: string, bytes: number): boolean => {
+/** What the server has to wait for after a segment of `bytes` that begins a request with `text`; one of UNFINISHED. */
+export const unfinishedOf = (text: string, bytes: number): number => {
   const headEnd = text.indexOf('\r\n\r\n');
   // If long cookies fill the inspected text, the end of the headers may lie beyond it.
-  if (headEnd < 0) return text.length < REQUEST_BYTES;
+  if (headEnd < 0) return text.length < REQUEST_BYTES ? UNFINISHED.midway : UNFINISHED.no;
   const length = BODY_LENGTH.exec(text);
-  return length !== null && length.index < headEnd && Number(length[1]) > bytes - headEnd - 4;
+  const bodyBytes = bytes - headEnd - 4;
+  if (length === null || length.index >= headEnd || Number(length[1]) <= bodyBytes)
+    return UNFINISHED.no;
+  return bodyBytes === 0 ? UNFINISHED.beforeBody : UNFINISHED.midway;
 };
 
 export const webMarksAt = (

@@ -64,3 +64,15 @@ test.each([
   };
   expect(await reported(5, script)).toEqual([expected]);
 });
+
+test.each([
+  ['the start of its body, and resets', 'foo=bar', 'reset'],
+  ['no body, and its FIN shows that', '', 'close'],
+] as const)('a slow POST is dropped if it sends %s', async (_, body, ending) => {
+  const script = (line: Talk): void => {
+    send(line, `POST${HEAD}Content-Length: 8192\r\n\r\n${body}`);
+    line.wait(15e6);
+    line[ending]('client');
+  };
+  expect(await reported(5, script)).toEqual(['dos drop']);
+});
