@@ -41,12 +41,17 @@ const UNDER_WAY_MAX = 100;
 /** A few stalled connections are clients on bad links. */
 const STALLS_MAX = 8;
 
+/** Sums a counter over the ten seconds up to `second`. */
+const sumsUpTo =
+  (host: Host, second: number) =>
+  (counter: number): number =>
+    sumOf(host, FINE, second - FINE_BUCKETS + 1, second, counter);
+
 const TURNED_AWAY_SHARE_MIN = 0.9;
 
 /** Whether nearly all connections ended before any request. Clients of a server that speaks first, such as MySQL, then send nothing. */
 const isTurningAway = (host: Host, second: number): boolean => {
-  const sum = (counter: number): number =>
-    sumOf(host, FINE, second - FINE_BUCKETS + 1, second, counter);
+  const sum = sumsUpTo(host, second);
   return sum(C.requests) <= 0 && sum(C.turnedAway) > TURNED_AWAY_SHARE_MIN * sum(C.handshakes);
 };
 
@@ -64,8 +69,7 @@ const lostToOutage = (host: Host, second: number): number => {
 
 /** Judges the ten seconds up to `second`, whatever the span of the window, because one second has too few samples. */
 const isCoping = (host: Host, second: number): boolean => {
-  const sum = (counter: number): number =>
-    sumOf(host, FINE, second - FINE_BUCKETS + 1, second, counter);
+  const sum = sumsUpTo(host, second);
   const requests = sum(C.requests);
   if (requests <= 0 || sum(C.stalls) >= STALLS_MAX) return false;
   const served = sum(C.served);
