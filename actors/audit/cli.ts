@@ -1,9 +1,15 @@
 /** The command `audit`, which reads a node's log from its files, and the hook by which other commands are recorded. */
 import { denialOf } from '#native/access.ts';
-import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import {
+  type CliIo,
+  type CliModule,
+  type Command,
+  EXIT,
+  failure,
+  refuse,
+} from '#runtime/cli/command.ts';
 import { didYouMean } from '#runtime/topology/nearest.ts';
 import { actorsOf, folderAt } from '#runtime/topology/view.ts';
-import { fail } from './folder.ts';
 import { post } from './inbox.ts';
 import { exported, listed } from './list-command.ts';
 import { summaries } from './summaries.ts';
@@ -15,7 +21,7 @@ const WORDS = Object.keys(ACTIONS);
 /** A log and its data folder are private, so other users meet a refusal of the system. Any other fault is thrown again. */
 const unreadable = (io: CliIo, fault: NodeJS.ErrnoException): number => {
   if (fault.path === undefined) throw fault;
-  return fail(io, denialOf(fault) ?? `${fault.path} cannot be read (${fault.code})`);
+  return failure(io, denialOf(fault) ?? `${fault.path} cannot be read (${fault.code})`);
 };
 
 const audit: Command = {

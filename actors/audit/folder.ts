@@ -2,7 +2,7 @@
 import { existsSync, globSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { err, ok, type Result } from '#proto/result.ts';
-import { type CliIo, EXIT } from '#runtime/cli/command.ts';
+import { type CliIo, EXIT, failure } from '#runtime/cli/command.ts';
 import { actorsOf, folderAt } from '#runtime/topology/view.ts';
 
 const DATA_DIR = './data';
@@ -23,14 +23,8 @@ const statOf = (path: string) => statSync(path, { throwIfNoEntry: false });
 
 const isFolder = (path: string): boolean => statOf(path)?.isDirectory() === true;
 
-export const fail = (io: CliIo, reason: string): number => {
-  if (io.json) io.out(JSON.stringify({ ok: false, error: reason }));
-  else io.err(`error: ${reason}`);
-  return EXIT.failure;
-};
-
 export const noLog = (io: CliIo, log: string): number =>
-  fail(io, `there is no audit log in ${log}`);
+  failure(io, `there is no audit log in ${log}`);
 
 /** The folder of an actor follows its path in the tree, so a validator or a site keeps its log in the folder of its branch. */
 const logsIn = (folder: string): readonly string[] => {
@@ -51,7 +45,7 @@ const ofTopology = async (
   const topology = await io.topology(file, sets);
   if (topology === undefined) return err(EXIT.configuration);
   const [keeper] = actorsOf(topology, 'audit');
-  if (keeper === undefined) return err(fail(io, `${file} has no actor audit, and so no log`));
+  if (keeper === undefined) return err(failure(io, `${file} has no actor audit, and so no log`));
   const folder = topology.node.dataDir;
   const log = folderAt(folder, keeper.path);
   const genesis = existsSync(topology.genesis.file) ? topology.genesis.file : genesisIn(folder);
@@ -71,14 +65,16 @@ export const placeOf = async (
   if (word !== undefined && TOPOLOGY.test(word) && !isFolder(folder)) {
     return ofTopology(io, word, sets);
   }
-  if (sets !== undefined) return err(fail(io, '--set changes a topology: name it, too'));
+  if (sets !== undefined) return err(failure(io, '--set changes a topology: name it, too'));
   if (statOf(folder) === undefined) return err(noLog(io, folder));
   if (!isFolder(folder)) {
-    return err(fail(io, `${folder} is a file: give a data folder, that of a log, or a topology`));
+    return err(
+      failure(io, `${folder} is a file: give a data folder, that of a log, or a topology`),
+    );
   }
   const logs = logsIn(folder);
   if (logs.length > 1) {
-    return err(fail(io, `${folder} has several audit logs: name one of ${logs.join(', ')}`));
+    return err(failure(io, `${folder} has several audit logs: name one of ${logs.join(', ')}`));
   }
   return ok({ genesis: genesisIn(folder), log: logs[0] ?? folder });
 };

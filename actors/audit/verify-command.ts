@@ -6,8 +6,8 @@ import { parseGenesis } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { roleBook } from '#proto/roles.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
-import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
-import { fail, noLog, placeOf, SET_OPTION } from './folder.ts';
+import { type CliIo, type Command, EXIT, failure, refuse } from '#runtime/cli/command.ts';
+import { noLog, placeOf, SET_OPTION } from './folder.ts';
 import type { Head } from './heads.ts';
 import { heldIn } from './held.ts';
 import { linesIfKept, segmentsIn } from './log-file.ts';
@@ -118,7 +118,7 @@ Names the first entry that is invalid, and then exits with 1.
     if (!place.ok) return place.error;
     const { genesis, log } = place.value;
     const keys = keysIn(genesis, options.genesis);
-    if (!keys.ok) return fail(io, keys.error);
+    if (!keys.ok) return failure(io, keys.error);
     const others: Head[] = [];
     for (const word of options.against ?? []) {
       const other = await placeOf(io, word);
@@ -127,10 +127,10 @@ Names the first entry that is invalid, and then exits with 1.
     }
     const found = await check(log, keys.value, others);
     if (found.count === 0 && found.fault === '') return noLog(io, log);
-    if (found.fault !== '') return fail(io, `${log}: ${found.fault}`);
+    if (found.fault !== '') return failure(io, `${log}: ${found.fault}`);
     if (options.against !== undefined && found.heads === 0) {
       const why = 'it has not reached them, or was made anew with another key or other numbers';
-      return fail(
+      return failure(
         io,
         `${log}: the other logs hold no head of an entry that is in this one: ${why}`,
       );

@@ -4,7 +4,14 @@ import { isThere } from '#native/access.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
-import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import {
+  type CliIo,
+  type CliModule,
+  type Command,
+  EXIT,
+  failure,
+  refuse,
+} from '#runtime/cli/command.ts';
 import { takeLockOfStopped } from '#runtime/cli/lock.ts';
 import { closest, didYouMean } from '#runtime/topology/nearest.ts';
 import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
@@ -176,7 +183,7 @@ const act = async (io: CliIo, bus: Bus, settings: BusConfig, request: Request): 
   const names = (topic: string): string => renamed(settings, topic);
   const letters = await readLetters(bus, names, wanted, max);
   const missing = wanted.ids?.filter((id) => !letters.some((one) => one.id === id)) ?? [];
-  if (missing.length > 0) return fail(io, `there is no dead letter ${missing.join(', ')}`);
+  if (missing.length > 0) return failure(io, `there is no dead letter ${missing.join(', ')}`);
   if (action === 'list') list(io, letters);
   else if (action === 'show') show(io, letters);
   else {
@@ -197,12 +204,6 @@ const act = async (io: CliIo, bus: Bus, settings: BusConfig, request: Request): 
   return EXIT.ok;
 };
 
-const fail = (io: CliIo, reason: string): number => {
-  if (io.json) io.out(JSON.stringify({ ok: false, error: reason }));
-  else io.err(`error: ${reason}`);
-  return EXIT.failure;
-};
-
 /** Runs `work` on an open bus, and closes it. */
 const using = async (
   io: CliIo,
@@ -217,7 +218,7 @@ const using = async (
       await bus.close();
     }
   } catch (fault) {
-    return fail(io, fault instanceof Error ? fault.message : String(fault));
+    return failure(io, fault instanceof Error ? fault.message : String(fault));
   }
 };
 
@@ -229,18 +230,18 @@ const withBus = async (
   work: (bus: Bus, settings: BusConfig) => Promise<number>,
 ): Promise<number> => {
   const [actor] = actorsOf(topology, 'bus');
-  if (actor === undefined) return fail(io, `${topology.file} has no bus`);
+  if (actor === undefined) return failure(io, `${topology.file} has no bus`);
   const settings = config.parse(actor.config);
   const embedded = settings.driver === 'embedded';
   const file = join(folderAt(topology.node.dataDir, actor.path), EMBEDDED_FILE);
-  if (embedded && !isThere(file)) return fail(io, `there is no bus yet at ${file}`);
+  if (embedded && !isThere(file)) return failure(io, `there is no bus yet at ${file}`);
   const lock = embedded ? takeLockOfStopped(topology.node.dataDir) : undefined;
   if (lock?.ok === false) {
     // Whatever holds the lock may serve no bus, such as `rebuild-sql`.
     const served = isReading
       ? await connectBus(topology.node.dataDir).catch(() => undefined)
       : undefined;
-    if (served === undefined) return fail(io, lock.error);
+    if (served === undefined) return failure(io, lock.error);
     return using(io, Promise.resolve(served), (bus) => work(bus, settings));
   }
   try {

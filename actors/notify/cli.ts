@@ -1,7 +1,14 @@
 /** `notify test` checks that messages are delivered, before a real one is needed. */
 import { randomUUID } from 'node:crypto';
 import { readArguments } from '#runtime/cli/arguments.ts';
-import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import {
+  type CliIo,
+  type CliModule,
+  type Command,
+  EXIT,
+  failure,
+  refuse,
+} from '#runtime/cli/command.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import type { Attempt } from './channels/channel.ts';
 import { openChannels } from './channels/opening.ts';
@@ -11,12 +18,6 @@ import { summaries } from './summaries.ts';
 
 const OPTIONS = { set: { type: 'string', multiple: true } } as const;
 const TOPOLOGY = 'config/local.yaml';
-
-const fail = (io: CliIo, reason: string): number => {
-  if (io.json) io.out(JSON.stringify({ ok: false, error: reason }));
-  else io.err(`error: ${reason}`);
-  return EXIT.failure;
-};
 
 const testNotice = (node: string): Notice => ({
   ...{ id: randomUUID(), kind: 'test', matter: 'test', change: 'new' },
@@ -43,10 +44,10 @@ const tryAll = async (topology: TopologyView): Promise<readonly Result[]> => {
 const run = async (io: CliIo, topology: TopologyView): Promise<number> => {
   const { file } = topology;
   if (actorsOf(topology, 'notify').length === 0) {
-    return fail(io, `${file} has no notify actor: docs/notifications.md shows the line to add`);
+    return failure(io, `${file} has no notify actor: docs/notifications.md shows the line to add`);
   }
   const results = await tryAll(topology);
-  if (results.length === 0) return fail(io, `notify has no channel in ${file}: set one`);
+  if (results.length === 0) return failure(io, `notify has no channel in ${file}: set one`);
   const isGood = results.every(({ outcome }) => outcome === 'delivered');
   if (io.json) io.out(JSON.stringify({ ok: isGood, channels: results }));
   else {

@@ -8,7 +8,14 @@ import { explainFault } from '#native/postgres.ts';
 import { StoreError } from '#native/store.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
-import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import {
+  type CliIo,
+  type CliModule,
+  type Command,
+  EXIT,
+  failure,
+  refuse,
+} from '#runtime/cli/command.ts';
 import { prepareActors } from '#runtime/cli/launch.ts';
 import { takeLockOfStopped } from '#runtime/cli/lock.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
@@ -94,12 +101,6 @@ const show = (io: CliIo, rebuilt: Rebuilt): void => {
   );
 };
 
-const fail = (io: CliIo, reason: string): number => {
-  if (io.json) io.out(JSON.stringify({ ok: false, error: reason }));
-  else io.err(`error: ${reason}`);
-  return EXIT.failure;
-};
-
 const rebuildSql: Command = {
   summary: summaries['rebuild-sql'],
   usage: `rebuild-sql <topology> [--set path=value] [--force] [-o json]
@@ -116,10 +117,10 @@ reads them again at the next start.`,
     const topology = await io.topology(positionals[0]!, options.set);
     if (topology === undefined) return EXIT.configuration;
     const lock = takeLockOfStopped(topology.node.dataDir);
-    if (!lock.ok) return fail(io, lock.error);
+    if (!lock.ok) return failure(io, lock.error);
     try {
       const rebuilt = await run(topology, options.force ?? false);
-      if (!rebuilt.ok) return fail(io, rebuilt.error);
+      if (!rebuilt.ok) return failure(io, rebuilt.error);
       show(io, rebuilt.value);
       return EXIT.ok;
     } finally {

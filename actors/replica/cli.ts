@@ -17,7 +17,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { roleBook, rolesBy } from '#proto/roles.ts';
 import { verifyControl } from '#proto/wire/control.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
-import { type CliIo, type CliModule, type Command, EXIT } from '#runtime/cli/command.ts';
+import { type CliIo, type CliModule, type Command, EXIT, failure } from '#runtime/cli/command.ts';
 import { command as cluster } from './cluster/command.ts';
 import { prepareGenesis, readGenesisFile } from './genesis-create.ts';
 import { summaries } from './summaries.ts';
@@ -25,11 +25,6 @@ import { summaries } from './summaries.ts';
 const usageFault = (io: CliIo, command: Command, reason: string): number => {
   io.err(`error: ${reason}\nUsage: node runtime ${command.usage}`);
   return EXIT.usage;
-};
-const failure = (io: CliIo, reason: string): number => {
-  if (io.json) io.out(JSON.stringify({ ok: false, error: reason }));
-  else io.err(`error: ${reason}`);
-  return EXIT.failure;
 };
 const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 

@@ -81,5 +81,12 @@ export const refuse = (io: CliIo, command: Command, fault: string): number => {
   return EXIT.usage;
 };
 
+/** Prints why a command has failed, as text or as JSON. Only the JSON has the fields of `more`. */
+export const failure = (io: CliIo, error: string, more: object = {}): number => {
+  if (io.json) io.out(JSON.stringify({ ok: false, error, ...more }));
+  else io.err(`error: ${error}`);
+  return EXIT.failure;
+};
+
 /** For a command that tells of its progress in lines. With `-o json` they go to standard error, and its document stands alone. */
 export const narrating = (io: CliIo): CliIo => (io.json ? { ...io, out: io.err } : io);

@@ -5,10 +5,10 @@ import { createInterface, type Interface } from 'node:readline';
 import type { ControlClient } from '#runtime/control/control.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
 import { readArguments, takeOutput } from './arguments.ts';
-import { type CliIo, type Command, EXIT } from './command.ts';
+import { type CliIo, type Command, EXIT, failure } from './command.ts';
 import { completions, wordsOf } from './console-line.ts';
 import { findVerb, helpText, unknownVerb } from './console-verbs.ts';
-import { connectNode, failure, faultText, isLost, NODE_USAGE, openNode } from './running-node.ts';
+import { connectNode, faultText, isLost, NODE_USAGE, openNode } from './running-node.ts';
 import { SUMMARIES } from './summaries.ts';
 import type { Keyboard } from './verb.ts';
 

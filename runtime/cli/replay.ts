@@ -18,9 +18,8 @@ import { defaultOf } from '#runtime/thread/importing.ts';
 import { ACTORS_ROOT, partOf } from '#runtime/topology/actors.ts';
 import { textOf } from '#runtime/trace/tap.ts';
 import { readArguments } from './arguments.ts';
-import { type CliIo, type Command, EXIT, refuse } from './command.ts';
+import { type CliIo, type Command, EXIT, failure, refuse } from './command.ts';
 import { domainModules } from './domain-modules.ts';
-import { failure } from './running-node.ts';
 import { SUMMARIES } from './summaries.ts';
 
 const MESSAGES_SHOWN = 10;

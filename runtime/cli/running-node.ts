@@ -4,7 +4,7 @@ import path from 'node:path';
 import { err, ok, type Result } from '#proto/result.ts';
 import { type ControlClient, connectControl, controlPath } from '#runtime/control/control.ts';
 import { readArguments } from './arguments.ts';
-import { type CliIo, type Command, EXIT, refuse } from './command.ts';
+import { type CliIo, type Command, EXIT, failure, refuse } from './command.ts';
 import { nodeSettings } from './options.ts';
 
 const DATA_DIR = './data';
@@ -28,13 +28,6 @@ export const dataDirOf = async (
   }
   const topology = await io.topology(file, nodeSettings(name));
   return topology === undefined ? err(EXIT.configuration) : ok(topology.node.dataDir);
-};
-
-/** Prints an error as text or as JSON, and returns the failure exit code. */
-export const failure = (io: CliIo, text: string): number => {
-  if (io.json) io.out(JSON.stringify({ ok: false, error: text }));
-  else io.err(`error: ${text}`);
-  return EXIT.failure;
 };
 
 /** Explanations of the error codes with which a connection to the control socket fails. */

@@ -12,7 +12,7 @@ import { loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
 import type { Topology } from '#runtime/topology/topology.ts';
 import { readArguments, readDuration } from './arguments.ts';
-import { type CliIo, type Command, EXIT, refuse } from './command.ts';
+import { type CliIo, type Command, EXIT, failure, refuse } from './command.ts';
 import {
   checkMachine,
   type Launched,
@@ -73,13 +73,6 @@ const read = async (args: readonly string[], io: CliIo): Promise<Result<Wanted, 
   }
   const { actorsRoot } = loading.value;
   return ok({ topology: topology.value, file, actorsRoot, forMs: time?.value });
-};
-
-/** Prints an error as text or as JSON, and returns the failure exit code. */
-const failure = (io: CliIo, text: string): number => {
-  if (io.json) io.out(JSON.stringify({ ok: false, error: text }));
-  else io.err(`error: ${text}`);
-  return EXIT.failure;
 };
 
 const isComplete = (event: RuntimeEvent): boolean =>

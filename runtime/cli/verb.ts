@@ -4,8 +4,8 @@
  */
 import type { ControlClient } from '#runtime/control/control.ts';
 import { type OptionKinds, type Parsed, readArguments } from './arguments.ts';
-import { type CliIo, type Command, EXIT, refuse } from './command.ts';
-import { connectNode, dataDirOf, failure, faultText, NODE_USAGE } from './running-node.ts';
+import { type CliIo, type Command, EXIT, failure, refuse } from './command.ts';
+import { connectNode, dataDirOf, faultText, NODE_USAGE } from './running-node.ts';
 
 /** The terminal of an interactive user. */
 export type Keyboard = {

@@ -1,12 +1,12 @@
 /** `tokens`: which programs may call the API. */
 import { readArguments, readDuration } from '#runtime/cli/arguments.ts';
-import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import { type CliIo, type Command, EXIT, failure, refuse } from '#runtime/cli/command.ts';
 import { withoutSecrets } from '#runtime/topology/secrets.ts';
 import { summaries } from '../summaries.ts';
 import { changeAccounts, NAME, NAME_RULE, readAccounts, type Token } from './file.ts';
 import { ROLES } from './identity.ts';
 import { hashOf, isWithin, newToken } from './tokens.ts';
-import { done, fail, SET, TOPOLOGY, withAccounts } from './topology-accounts.ts';
+import { done, SET, TOPOLOGY, withAccounts } from './topology-accounts.ts';
 import { isRole } from './users-command.ts';
 
 const list = (io: CliIo, file: string): number => {
@@ -26,7 +26,7 @@ const list = (io: CliIo, file: string): number => {
 
 const add = (io: CliIo, file: string, made: Omit<Token, 'hash'>): number => {
   if (!NAME.test(made.name)) {
-    return fail(io, NAME_RULE);
+    return failure(io, NAME_RULE);
   }
   const secret = newToken();
   changeAccounts(file, (now) => {

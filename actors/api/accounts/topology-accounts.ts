@@ -1,6 +1,6 @@
-/** What the commands for accounts share: which file they act on, and how they fail. */
+/** What the commands for accounts share: which file they act on, and how they report. */
 import { denialOf } from '#native/access.ts';
-import { type CliIo, EXIT } from '#runtime/cli/command.ts';
+import { type CliIo, EXIT, failure } from '#runtime/cli/command.ts';
 import { actorsOf } from '#runtime/topology/view.ts';
 import { config } from '../config.ts';
 import { accountsFile } from './file.ts';
@@ -14,12 +14,6 @@ export const done = (io: CliIo, name: string, what: string): number => {
   return EXIT.ok;
 };
 
-export const fail = (io: CliIo, reason: string): number => {
-  if (io.json) io.out(JSON.stringify({ ok: false, error: reason }));
-  else io.err(`error: ${reason}`);
-  return EXIT.failure;
-};
-
 /** Calls `act` with the path of the node's accounts file, and prints any error that it throws. */
 export const withAccounts = async (
   io: CliIo,
@@ -30,7 +24,7 @@ export const withAccounts = async (
   const topology = await io.topology(topologyFile, set);
   if (topology === undefined) return EXIT.configuration;
   const [actor] = actorsOf(topology, 'api');
-  if (actor === undefined) return fail(io, `${topologyFile} has no api actor`);
+  if (actor === undefined) return failure(io, `${topologyFile} has no api actor`);
   const { accounts } = config.parse(actor.config);
   try {
     const code = await act(accountsFile(topology.node.dataDir, accounts?.file));
@@ -40,6 +34,6 @@ export const withAccounts = async (
     return code;
   } catch (fault) {
     const { cause, message } = fault as Error;
-    return fail(io, denialOf(cause ?? fault) ?? message);
+    return failure(io, denialOf(cause ?? fault) ?? message);
   }
 };

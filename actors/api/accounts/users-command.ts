@@ -1,12 +1,12 @@
 /** `users`: who may log in to the API. */
 import { readArguments } from '#runtime/cli/arguments.ts';
-import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import { type CliIo, type Command, EXIT, failure, refuse } from '#runtime/cli/command.ts';
 import { summaries } from '../summaries.ts';
 import { type Accounts, changeAccounts, NAME, NAME_RULE, readAccounts, type User } from './file.ts';
 import { ROLES, type Role } from './identity.ts';
 import { keepPassword, readPassword } from './passwords.ts';
 import { readSecret } from './secret-input.ts';
-import { done, fail, SET, TOPOLOGY, withAccounts } from './topology-accounts.ts';
+import { done, SET, TOPOLOGY, withAccounts } from './topology-accounts.ts';
 
 export const isRole = (word: string | undefined): word is Role =>
   (ROLES as readonly (string | undefined)[]).includes(word);
@@ -38,7 +38,7 @@ const newPassword = async (): Promise<string> => {
 
 const add = async (io: CliIo, file: string, name: string, role: Role): Promise<number> => {
   if (!NAME.test(name)) {
-    return fail(io, NAME_RULE);
+    return failure(io, NAME_RULE);
   }
   const unused = (now: Accounts): Accounts => {
     if (now.users.some((one) => one.name === name)) throw new Error(`there is a user ${name}`);

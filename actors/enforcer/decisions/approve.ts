@@ -5,14 +5,13 @@
 import { isThere } from '#native/access.ts';
 import { HOST_UNSEEN } from '#proto/ack-codes.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
-import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import { type Command, EXIT, failure, refuse } from '#runtime/cli/command.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { type Approved, approve } from '../guardrails/approvals.ts';
 import { isHeld } from '../policies/registry.ts';
 import { stored } from './list.ts';
 import { warnOfNoAgent } from './no-agent.ts';
-import { failure } from './report.ts';
 
 const MOST = 1000;
 

@@ -7,7 +7,7 @@ import { type PolicyRule, targetNetworks } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { readArguments, readDuration } from '#runtime/cli/arguments.ts';
-import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import { type CliIo, type Command, EXIT, failure, refuse } from '#runtime/cli/command.ts';
 import {
   type ActivePolicy,
   activePolicies,
@@ -17,7 +17,7 @@ import {
   stillBlocking,
 } from './active-policies.ts';
 import type { ChainTrust } from './outcome.ts';
-import { failure, type LeftInForce } from './report.ts';
+import type { LeftInForce } from './report.ts';
 import { KEY_DEFAULT, ORDER_OPTIONS, WAIT_DEFAULT } from './request.ts';
 import { removal } from './rule.ts';
 import { freshStamp, operatorOf } from './signing.ts';

@@ -19,12 +19,6 @@ const REMEDIES = lookupTable<string>({
   timestamp: 'the clock of this machine is off, or the order has waited too long for a quorum',
 });
 
-export const failure = (io: CliIo, error: string, more: object = {}): number => {
-  if (io.json) io.out(JSON.stringify({ ok: false, error, ...more }));
-  else io.err(`error: ${error}`);
-  return EXIT.failure;
-};
-
 export type Outcome = {
   readonly policyId: string;
   readonly action: 'add' | 'remove';

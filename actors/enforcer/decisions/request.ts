@@ -2,7 +2,7 @@
 import { encodePolicyRule, type PolicyRule } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readDuration } from '#runtime/cli/arguments.ts';
-import { type CliIo, EXIT } from '#runtime/cli/command.ts';
+import { type CliIo, EXIT, failure } from '#runtime/cli/command.ts';
 import { withDeadline } from '#runtime/thread/port.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { config } from '../config.ts';
@@ -17,7 +17,6 @@ import {
   stayingOpen,
   suppressionBy,
 } from './precheck.ts';
-import { failure } from './report.ts';
 import { type Operator, operatorOf } from './signing.ts';
 import { showRules, submitOrders, withBus } from './submission.ts';
 

@@ -1,10 +1,9 @@
 /** Signs and publishes an operator's orders, waits for their outcome, and reports it. */
 import type { PolicyRule } from '#proto/policy.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
-import { type CliIo, EXIT } from '#runtime/cli/command.ts';
+import { type CliIo, EXIT, failure } from '#runtime/cli/command.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
 import {
-  failure,
   type LeftInForce,
   leftFields,
   leftLine,

@@ -2,8 +2,7 @@
 import { checkAnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { JsonObject } from '#proto/json.ts';
 import { err, ok, type Result } from '#proto/result.ts';
-import { type CliIo, type Command, EXIT } from '#runtime/cli/command.ts';
-import { failure } from '#runtime/cli/running-node.ts';
+import { type CliIo, type Command, EXIT, failure } from '#runtime/cli/command.ts';
 import { printProblems } from '#runtime/cli/terminal.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { JUDGE_AGAIN_MODULE } from '../../rules/protocol.ts';

@@ -4,9 +4,15 @@ import path from 'node:path';
 import { writeWhole } from '#native/disk.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
-import { type CliIo, type Command, EXIT, narrating, refuse } from '#runtime/cli/command.ts';
+import {
+  type CliIo,
+  type Command,
+  EXIT,
+  failure,
+  narrating,
+  refuse,
+} from '#runtime/cli/command.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
-import { failure } from '#runtime/cli/running-node.ts';
 import { onStopSignals } from '#runtime/cli/stop-signals.ts';
 import { summaries } from '../summaries.ts';
 import { prepareChain } from './chain.ts';
