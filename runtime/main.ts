@@ -1,6 +1,7 @@
 /** The entry point that the launcher starts. It runs one command and exits with that command's code. */
 import { inSources } from './bundle/stacks.ts';
 import { keepCompiled } from './cli/compiled.ts';
+import { avoidExitDeadlock } from './cli/exit-deadlock.ts';
 import { findOwnModules } from './own-modules.ts';
 
 const launched = process.env.PINNED_NODE !== undefined;
@@ -25,6 +26,7 @@ process.on('uncaughtExceptionMonitor', (fault) => {
   if (fault instanceof Error && fault.stack) fault.stack = inSources(fault.stack);
 });
 
+avoidExitDeadlock();
 keepCompiled(process.env);
 findOwnModules();
 // The compile cache and the resolver apply only to modules loaded from here on.

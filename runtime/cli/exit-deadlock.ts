@@ -1,0 +1,19 @@
+/**
+ * Node can hang for ever in `process.exit` (nodejs/node#54918). It waits for V8's background compilers, and one that finds the heap full
+ * waits for a garbage collection, which only the exiting thread could run.
+ */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+const collectGarbage = (): void => {
+  setFlagsFromString('--expose-gc');
+  const collect: () => void = runInNewContext('gc');
+  // Compiled code that is saved at the exit is accepted later only under the same flags.
+  setFlagsFromString('--no-expose-gc');
+  collect();
+};
+
+/** A collection just before the exit leaves the compilers room to finish. */
+export const avoidExitDeadlock = (): void => {
+  process.once('exit', collectGarbage);
+};
