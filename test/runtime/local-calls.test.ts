@@ -2,6 +2,7 @@ import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { queryObjects } from 'node:v8';
 import { expect, onTestFinished, test } from 'vitest';
+import { isLost } from '#runtime/cli/running-node.ts';
 import { connectCalls, serveCalls } from '#runtime/control/local-calls.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
@@ -20,8 +21,9 @@ test('a connection keeps no answer, and ends the calls that are open when it is 
   await nextTurn();
   expect(queryObjects(Answer, { format: 'count' })).toBeLessThan(10);
   const call = (): Promise<never> => within(new Promise<never>(() => {}), 600_000, 'call');
-  await Promise.all([expect(call()).rejects.toThrow('closed the connection'), server.close()]);
-  await expect(call()).rejects.toThrow('closed the connection');
+  // A write that crosses the close fails with EPIPE first, which commands take for a lost connection too.
+  await Promise.all([expect(call()).rejects.toSatisfy(isLost), server.close()]);
+  await expect(call()).rejects.toSatisfy(isLost);
 });
 
 test('a folder whose path is too long for a socket is refused with the remedy', async () => {
