@@ -55,7 +55,8 @@ export const callFromInside = (
   row: number,
   vectors: Float32Array,
 ): void => {
-  if (flowHandshake(columns, row) !== 'complete') return;
+  // Usually no server rejects logins, and the lookup would build a key for every internal flow.
+  if (refused.servers.slots.size === 0 || flowHandshake(columns, row) !== 'complete') return;
   const serverAt = row * FLOW.size + FLOW.offset.destination;
   if (!isInternalAt(home, columns, row * FLOW.size + FLOW.offset.source, serverAt)) return;
   const vector = vectorAt(vectors, row);
