@@ -35,3 +35,5 @@ export const IPSEC_NAT_PORT = 4500;
 
 /** Linux and Flannel send VXLAN to this port, instead of the one that IANA has assigned. */
 export const LINUX_VXLAN_PORT = 8472;
+
+export const DHCP_SERVER = 67;

@@ -8,9 +8,10 @@ import { z } from 'zod';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { PORT_MAX } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
+import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { COUNTED_AT } from '../flow-times.ts';
 import { type Ends, endsOf } from './ends.ts';
-import { countedIn, DHCP_SERVER, isArpStorm, isDhcpFlood } from './storms.ts';
+import { countedIn, isArpStorm, isDhcpFlood } from './storms.ts';
 
 /** One condition in both languages. */
 export type Filter = { readonly bpf: string; readonly display: string };

@@ -2,6 +2,7 @@
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { isGroup } from '#proto/group-address.ts';
 import { parseIp } from '#proto/ip.ts';
+import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { statisticOf } from '../vote.ts';
 
 /** The names of the statistics that exceeded a rule's limit. */
@@ -12,8 +13,6 @@ export const countedIn = ({ engines }: AnomalyPayload): readonly string[] =>
 
 export const isArpStorm = (payload: AnomalyPayload): boolean =>
   countedIn(payload).includes('arpMessages');
-
-export const DHCP_SERVER = 67;
 
 /** DHCP requests count towards the broadcast address, even those that a relay sends to its server. */
 export const isDhcpFlood = ({ dst_ip, protocol, dst_ports }: AnomalyPayload): boolean =>

@@ -3,9 +3,9 @@
  * not count towards a drop.
  */
 import { CONTEXT } from '#proto/context.ts';
-import { PACKET, TCP_FLAG, UNFINISHED } from '#proto/flow-batch.ts';
+import { PACKET, UNFINISHED } from '#proto/flow-batch.ts';
 import { S, totalOf } from './state.ts';
-import { leavesUnsent } from './waiting.ts';
+import { ENDING, leavesUnsent } from './waiting.ts';
 
 const { offset: P } = PACKET;
 
@@ -19,12 +19,14 @@ const AT_ONCE_US = 2_000_000;
 const beginsUpload = (view: DataView, at: number): boolean =>
   view.getUint8(at + P.unfinished) === UNFINISHED.beforeBody;
 
+const isOpen = (slab: Float64Array, base: number): boolean =>
+  slab[base + S.fin] === 0 && slab[base + S.rst] === 0;
+
 /** Whether the responder's segment ends a new connection without a response, as a proxy does that has no backend. */
 const turnsAway = (slab: Float64Array, base: number, view: DataView, at: number): boolean =>
-  (view.getUint8(at + P.tcpFlags) & (TCP_FLAG.fin | TCP_FLAG.rst)) !== 0 &&
+  (view.getUint8(at + P.tcpFlags) & ENDING) !== 0 &&
   slab[base + S.syn]! > 1 &&
-  slab[base + S.fin] === 0 &&
-  slab[base + S.rst] === 0 &&
+  isOpen(slab, base) &&
   totalOf(slab, base + S.bwdLength) === 0 &&
   slab[base + S.lastUs]! - slab[base + S.firstUs]! <= AT_ONCE_US;
 
@@ -43,9 +45,10 @@ export const heedOutage = (
   } else if (newBytes > 0 && forward && slab[base + S.fwdDataPackets] === 1) {
     // This request may have crossed the responder's FIN, so it does not clear the bit.
     if (beginsUpload(view, at)) slab[base + S.context] = context | CONTEXT.outage;
-  } else if (newBytes > 0 && slab[base + S.fin] === 0 && slab[base + S.rst] === 0) {
-    slab[base + S.context] = context & ~CONTEXT.outage;
-  } else if (forward && leavesUnsent(slab, base, view, at)) {
+  } else if (
+    (newBytes > 0 && isOpen(slab, base)) ||
+    (forward && leavesUnsent(slab, base, view, at))
+  ) {
     slab[base + S.context] = context & ~CONTEXT.outage;
   }
 };

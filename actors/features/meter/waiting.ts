@@ -113,7 +113,7 @@ const heedWindow = (slab: Float64Array, base: number, bytes: number, pauseUs: nu
   }
 };
 
-const ENDING = TCP_FLAG.fin | TCP_FLAG.rst;
+export const ENDING = TCP_FLAG.fin | TCP_FLAG.rst;
 
 /** A server that closes after a client's last message, such as the QUIT of MySQL, has only been told to. */
 const heedEnd = (slab: Float64Array, base: number): void => {

@@ -1,6 +1,7 @@
 /** Counts the failed attempts of a host, which no scan can avoid. */
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
+import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { E, STATE } from './conversation.ts';
 import { isMutualAttempt } from './counterparts.ts';
@@ -33,7 +34,6 @@ export const isReflection = (windows: Windows): boolean => {
 const isAnswerToAnother = (windows: Windows): boolean =>
   windows.segment.sourcePort !== windows.segment.destinationPort && isReflection(windows);
 
-const DHCP_SERVER = 67;
 const DHCP_CLIENT = 68;
 /** A DHCP server sends to hosts that have no address yet, and many of them never answer (RFC 2131, 4.1). */
 const isLease = ({ segment }: Windows): boolean =>

@@ -2,6 +2,7 @@
  * Counts DHCP requests, and whether the addresses are then used. All requests count towards one target, whichever server they go to,
  * because they drain the same address pool.
  */
+import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { C, plus } from './counters.ts';
 import type { Host } from './host.ts';
 import { find } from './host-table.ts';
@@ -10,7 +11,6 @@ import { isOwnAt } from './uplink.ts';
 import { open, type Windows } from './windows.ts';
 
 const UDP = 17;
-const DHCP_SERVER = 67;
 const DHCP_CLIENT = 68;
 
 const BROADCAST = new DataView(

@@ -1,6 +1,7 @@
 /** Adds one packet to the windows: its volume counts for its sender and its receiver, and its connection for the initiator. */
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
 import { ARP_PROTOCOL, isIcmp, isV4At } from '#proto/ip.ts';
+import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { noteAnswerSize } from './answer-sizes.ts';
 import { handshakeTurns, isBare } from './bare-sessions.ts';
 import { countBot } from './bots.ts';
@@ -48,7 +49,6 @@ import { advance, burst, open, type Windows } from './windows.ts';
 
 const TCP = 6;
 const UDP = 17;
-const DHCP_SERVER = 67;
 
 const isAnswer = (view: DataView, row: number): boolean =>
   (PACKET.get.question(view, row) & QUESTION.answer) !== 0;

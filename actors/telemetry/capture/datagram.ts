@@ -4,6 +4,7 @@
  * if its transport header is broken.
  */
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
+import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { isNamePort, putClaim } from './claimed-name.ts';
 import { putClues } from './clues.ts';
 import { datagramLoginAt, isLoginPort } from './datagram-login.ts';
@@ -203,7 +204,6 @@ const isLogin = (out: DataView, base: number): boolean =>
   isLoginPort(out.getUint16(base + P.destinationPort, true)) ||
   isLoginPort(out.getUint16(base + P.sourcePort, true));
 
-const DHCP_SERVER = 67;
 /** The offset of a BOOTP message's hardware address (RFC 2131, figure 1), from the start of the UDP header. */
 const HARDWARE_AT = 8 + 28;
 

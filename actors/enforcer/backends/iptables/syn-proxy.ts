@@ -33,8 +33,8 @@ const isProxied = ({ direction, effect, shape }: SetSpec): boolean =>
  * Two sets remember the ACKs that the proxy of a limit has got, because no type of ipset holds two ports. One has the address and port
  * of each sender, and the other has its address with the port and address of the service.
  */
-const sendersOf = ({ name }: SetSpec): string => `${name}_a`;
-const servicesOf = ({ name }: SetSpec): string => `${name}_s`;
+const sendersOf = ({ name }: Pick<SetSpec, 'name'>): string => `${name}_a`;
+const servicesOf = ({ name }: Pick<SetSpec, 'name'>): string => `${name}_s`;
 const SENDERS_TYPE = 'hash:ip,port';
 const SERVICES_TYPE = 'hash:ip,port,ip';
 
@@ -43,8 +43,8 @@ export const NO_ACK_SETS = `the SYN proxy is not used, because ipset cannot crea
 /** A script for ipset that works only if the kernel has both types. Each is a kernel module of its own. */
 export const ackSetsTrial = (name: string): string =>
   [
-    [`${name}_a`, SENDERS_TYPE],
-    [`${name}_s`, SERVICES_TYPE],
+    [sendersOf({ name }), SENDERS_TYPE],
+    [servicesOf({ name }), SERVICES_TYPE],
   ]
     .map(([set, type]) => `create ${set} ${type} -exist\ndestroy ${set}`)
     .join('\n');
