@@ -66,13 +66,7 @@ export const readRecord = (
   if (!isThere || isStashed) return { kind: 'message', trace: '', message: null };
   const tag = lane.i32[at + 1]!;
   const [k, isReply] = [tag & KIND_MASK, (tag & REPLY) !== 0];
-  const [a, b, c, d] = lane.i32.subarray(at + 8, at + 12) as unknown as [
-    number,
-    number,
-    number,
-    number,
-  ];
-  const trace = traced ? traceIdOf([a, b, c, d, 0, 0]) : '';
+  const trace = traced ? traceIdOf([...lane.i32.subarray(at + 8, at + 12)]) : '';
   // The layout of an answer is declared by the actor that sends it.
   const declaration = protocols.get(isReply ? from : to);
   if (declaration === undefined) return { kind: 'message', trace, message: null };

@@ -15,23 +15,6 @@ export const spanIdOf = (first: number, second: number): string => word(first) +
 export const traceparentOf = (trace: Trace, isRecorded: boolean): string =>
   `00-${traceIdOf(trace)}-${spanIdOf(trace[4], trace[5])}-${isRecorded ? '01' : '00'}`;
 
-const HEADER = /^[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}(?:-.*)?$/;
-
-const wordsOf = (digits: string): number[] =>
-  (digits.match(/.{8}/g) ?? []).map((part) => Number.parseInt(part, 16) | 0);
-
-/**
- * Reads a `traceparent` header. Returns undefined when it is invalid, which includes all zeros and
- * version ff.
- */
-export const parseTraceparent = (header: string | undefined): Trace | undefined => {
-  const match = header === undefined ? null : HEADER.exec(header);
-  if (match === null || header!.startsWith('ff')) return undefined;
-  const [, trace, span] = match;
-  if (/^0+$/.test(trace!) || /^0+$/.test(span!)) return undefined;
-  return [...wordsOf(trace!), ...wordsOf(span!)] as unknown as Trace;
-};
-
 /** Bytes of a context in a frame between peers. */
 export const CONTEXT_BYTES = 24;
 
@@ -55,3 +38,11 @@ export const contextAt = (view: DataView, at: number): Trace | undefined => {
 
 export const readContext = (from: Uint8Array, at: number): Trace | undefined =>
   contextAt(new DataView(from.buffer, from.byteOffset), at);
+
+const HEADER = /^(?!ff)[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}(?:-.*)?$/;
+
+/** Reads a `traceparent` header. Returns undefined when it is invalid, which includes all zeros and version ff. */
+export const parseTraceparent = (header: string | undefined): Trace | undefined => {
+  const match = HEADER.exec(header ?? '');
+  return match === null ? undefined : readContext(Buffer.from(`${match[1]}${match[2]}`, 'hex'), 0);
+};
