@@ -71,10 +71,11 @@ const serverOf = (settings: EmailSettings) => {
   };
 };
 
-/** The server has rejected the message or its addresses. A failed login is not listed, because it can be fixed. */
-const REFUSED: ReadonlySet<string> = new Set(['EENVELOPE', 'EMESSAGE']);
-/** The server wants a login or STARTTLS first (RFC 4954, RFC 3207). It says so in reply to the addresses. */
-const LOGIN_REQUIRED = 530;
+/**
+ * The server has rejected the text of this mail. The login and the addresses are the same in every mail and can be corrected, so their
+ * rejection does not count. Many servers answer a missing login by rejecting the addresses, each with a code of its own.
+ */
+const REFUSED = 'EMESSAGE';
 
 const failed = (fault: unknown, timeoutMs: number): Attempt => {
   const {
@@ -86,7 +87,7 @@ const failed = (fault: unknown, timeoutMs: number): Attempt => {
     readonly responseCode?: number;
   };
   if (responseCode === 0) return failure(fault, timeoutMs);
-  const isRefused = REFUSED.has(code) && responseCode >= 500 && responseCode !== LOGIN_REQUIRED;
+  const isRefused = code === REFUSED && responseCode >= 500;
   return { outcome: isRefused ? 'refused' : 'failed', detail: plain(message) };
 };
 

@@ -59,6 +59,9 @@ const smtpServer = async (options: SMTPServerOptions = {}) => {
   return { port: (listening.address() as AddressInfo).port, mails };
 };
 
+const reply = (responseCode: number, text: string): Error =>
+  Object.assign(new Error(text), { responseCode });
+
 const HOSTILE = 'scan\r\nBcc: eve@evil.example\r\n\r\n<img src=x onerror=alert(1)> & "x"\u202e';
 const notice: Notice = {
   ...{ id: '0b6b1c1e-0000-4000-8000-000000000001', kind: 'incident', matter: 'incident/1' },
@@ -144,16 +147,13 @@ test('a server without TLS, or with a certificate of somebody else, gets neither
   expect([...bare.mails, ...foreign.mails]).toEqual([]);
 });
 
-test('a wrong login fails and is tried again, a refused receiver is given up in the end', async () => {
+test('a wrong login fails and is tried again, a refused text is given up in the end', async () => {
   const { port } = await smtpServer({
-    onRcptTo: (_address, _session, done) =>
-      done(Object.assign(new Error('no such user here'), { responseCode: 550 })),
+    onData: (stream, _session, done) =>
+      stream.resume().on('end', () => done(reply(552, 'message too big'))),
   });
   const refused = await send(port);
-  expect(refused).toMatchObject({
-    outcome: 'refused',
-    detail: expect.stringContaining('no such user'),
-  });
+  expect(refused).toMatchObject({ outcome: 'refused', detail: expect.stringContaining('too big') });
   writeFileSync(loginFile, 'ada\nwrong one\n');
   const failed = await send(port, { loginFile });
   expect(failed).toMatchObject({
@@ -168,6 +168,16 @@ test('a server that wants a login first has not refused the mail, which therefor
   expect(await send(port)).toMatchObject({
     outcome: 'failed',
     detail: expect.stringContaining('530'),
+  });
+});
+
+test('nor has one that denies access to the addresses, as Postfix does without a login', async () => {
+  const { port } = await smtpServer({
+    onRcptTo: (_address, _session, done) => done(reply(554, '5.7.1 Access denied')),
+  });
+  expect(await send(port)).toMatchObject({
+    outcome: 'failed',
+    detail: expect.stringContaining('Access denied'),
   });
 });
 
