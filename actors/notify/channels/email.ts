@@ -121,9 +121,12 @@ export const email =
       const transport = createTransport({ ...serverOf(settings), getSocket });
       const sending = transport.sendMail(mailOf(notice, settings, node));
       sending.catch(() => undefined); // An abandoned send rejects when its socket is closed.
-      const { rejected, response } = await Promise.race([sending, ended(ending)]);
+      const { rejected, rejectedErrors, response } = await Promise.race([sending, ended(ending)]);
       if (rejected.length === 0) return { outcome: 'delivered', detail: plain(response) };
-      const detail = plain(`${response}, but not to ${rejected.map(String).join(', ')}`);
+      const missed = rejectedErrors?.map(
+        (one) => `${one.recipient} (${plain(one.response ?? '')})`,
+      );
+      const detail = `${plain(response)}, but not to ${(missed ?? rejected).join(', ')}`;
       return { outcome: 'partial', detail };
     } catch (fault) {
       return failed(fault, timeoutMs);

@@ -204,13 +204,16 @@ test('an attempt that is given up ends its connection, so the mail does not arri
   expect(await next.catch(() => 'closed')).toBe('closed');
 });
 
-test('a mail that the server takes for some of its receivers only is told as such', async () => {
+test('a mail that the server takes for some of its receivers only is told as such, with the reason', async () => {
   const { port } = await smtpServer({
     onRcptTo: ({ address }, _session, done) =>
-      done(address.startsWith('ops') ? null : new Error('no such user here')),
+      done(address.startsWith('ops') ? null : reply(450, 'greylisted')),
   });
-  const attempt = await send(port, { to: ['ops@example.org', 'gone@example.org'] });
-  expect(attempt).toMatchObject({ outcome: 'partial', detail: expect.stringContaining('gone@') });
+  const attempt = await send(port, { to: ['ops@example.org', 'new@example.org'] });
+  expect(attempt).toMatchObject({
+    outcome: 'partial',
+    detail: expect.stringContaining('but not to new@example.org (450 greylisted)'),
+  });
 });
 
 test('addresses of a local relay, and of international domains, get mail', async () => {
