@@ -10,6 +10,13 @@ import type { Notice } from '../notice.ts';
 import { type Attempt, failure, linesIn, type Send, type Sender } from './channel.ts';
 
 const SUBJECT_MAX = 150;
+/**
+ * How long a server may check a mail that it has read. It delivers the mail even if the client has left, so with a slow spam filter
+ * each retry would arrive as another copy (RFC 1047).
+ */
+const CONFIRMATION_S = 300;
+const CONFIRMATION_MS = CONFIRMATION_S * 1000;
+const UNCONFIRMED = `the server has read the mail, but has not confirmed it within ${CONFIRMATION_S} s`;
 
 const ESCAPES: { readonly [sign: string]: string } = {
   ...{ '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '&#39;' },
@@ -65,7 +72,7 @@ const serverOf = (settings: EmailSettings) => {
   return {
     ...{ host, port, secure: security === 'tls', requireTLS: security === 'starttls' },
     ...{ ignoreTLS: security === 'none', disableFileAccess: true, disableUrlAccess: true },
-    ...{ connectionTimeout: timeoutMs, greetingTimeout: timeoutMs, socketTimeout: timeoutMs },
+    greetingTimeout: timeoutMs,
     ...(loginFile === undefined ? {} : { auth: loginIn(loginFile) }),
     ...(caFile === undefined ? {} : { tls: { ca: readFileSync(caFile) } }),
   };
@@ -115,10 +122,23 @@ export const email =
   (settings: EmailSettings, { node }: Sender): Send =>
   async (notice, signal) => {
     const { timeoutMs } = settings;
-    const ending = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+    const late = new AbortController();
+    const allow = (ms: number, why: string) => setTimeout(() => late.abort(new Error(why)), ms);
+    let timer = allow(timeoutMs, `no answer within ${timeoutMs} ms`);
+    const ending = AbortSignal.any([signal, late.signal]);
     try {
       const getSocket = connector(settings, ending);
       const transport = createTransport({ ...serverOf(settings), getSocket });
+      transport.use('stream', ({ message }, done) => {
+        // The text is read only after the server has asked for it.
+        message.processFunc((text) =>
+          text.once('end', () => {
+            clearTimeout(timer);
+            timer = allow(CONFIRMATION_MS, UNCONFIRMED).unref();
+          }),
+        );
+        done();
+      });
       const sending = transport.sendMail(mailOf(notice, settings, node));
       sending.catch(() => undefined); // An abandoned send rejects when its socket is closed.
       const { rejected, rejectedErrors, response } = await Promise.race([sending, ended(ending)]);
@@ -130,5 +150,7 @@ export const email =
       return { outcome: 'partial', detail };
     } catch (fault) {
       return failed(fault, timeoutMs);
+    } finally {
+      clearTimeout(timer);
     }
   };

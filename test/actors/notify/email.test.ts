@@ -204,6 +204,46 @@ test('an attempt that is given up ends its connection, so the mail does not arri
   expect(await next.catch(() => 'closed')).toBe('closed');
 });
 
+/** Sends a mail to a server that reads all of it and does not answer yet. The test moves the timers. */
+const handOver = async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const read = Promise.withResolvers<Socket>();
+  const { port } = await tcpReceiver((socket) => {
+    let text = '';
+    socket.write('220 slow\r\n');
+    socket.on('data', (chunk) => {
+      text += chunk;
+      if (text.endsWith('\r\n.\r\n')) read.resolve(socket);
+      else if (text.endsWith('\nDATA\r\n')) socket.write('354 go on\r\n');
+      else if (!text.includes('\nDATA\r\n')) socket.write('250 ok\r\n');
+    });
+  });
+  const attempt = send(port, { host: '127.0.0.1', security: 'none' });
+  return { attempt, socket: await read.promise };
+};
+
+test('a server that has the whole mail may check it for five minutes, because a retry would double it', async () => {
+  const slow = await handOver();
+  await vi.advanceTimersByTimeAsync(299_000);
+  slow.socket.write('250 queued\r\n');
+  expect(await slow.attempt).toMatchObject({ outcome: 'delivered' });
+  const stuck = await handOver();
+  await vi.advanceTimersByTimeAsync(300_000);
+  expect(await stuck.attempt).toEqual({
+    outcome: 'failed',
+    detail: 'the server has read the mail, but has not confirmed it within 300 s',
+  });
+});
+
+test('a server that does not greet is given up after timeoutMs', async () => {
+  const { port } = await tcpReceiver();
+  expect(await send(port, { host: '127.0.0.1', timeoutMs: 100 })).toEqual({
+    outcome: 'failed',
+    detail: 'no answer within 100 ms',
+  });
+});
+
 test('a mail that the server takes for some of its receivers only is told as such, with the reason', async () => {
   const { port } = await smtpServer({
     onRcptTo: ({ address }, _session, done) =>
