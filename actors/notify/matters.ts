@@ -4,7 +4,7 @@
  */
 import { utf8 } from '#proto/bytes.ts';
 import { uuidOf } from '#proto/wire/ai-signature.ts';
-import type { Notice } from './notice.ts';
+import { LATE_MS, minuteText, type Notice } from './notice.ts';
 import { channelsFor, enqueue } from './outbox.ts';
 import { isQuiet } from './quiet.ts';
 import { drop, type Fx, type Kept, keep, type Matter, type Minute, type State } from './state.ts';
@@ -121,7 +121,9 @@ const noticeOf = (state: State, key: string, matter: Matter, atMs: number): Noti
   const more = count - toldCount - 1;
   const others = more > 0 && !matter.isOver ? ` (and ${more} more)` : '';
   const facts = count > 0 ? { ...matter.facts, policies: count } : matter.facts;
-  const text = `${matter.text}${others}`;
+  const isLate = atMs - matter.dueMs > LATE_MS;
+  const when = isLate ? ` (as of ${minuteText(matter.changedMs - state.aheadMs)})` : '';
+  const text = `${matter.text}${others}${when}`;
   const change = changeOf(matter);
   return { id: idOf(state, key, atMs), kind, matter: key, change, severity, atMs, text, facts };
 };

@@ -36,3 +36,10 @@ export type Notice = {
   readonly text: string;
   readonly facts: Facts;
 };
+
+/** A message that has waited for longer than this names its time, or its reader would take it for the present. */
+export const LATE_MS = 60_000;
+
+/** Such as `2026-01-15 22:05 UTC`. */
+export const minuteText = (atMs: number): string =>
+  `${new Date(atMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`;

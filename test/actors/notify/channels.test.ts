@@ -140,13 +140,22 @@ test('a chat gets text that mentions nobody, links nowhere and formats nothing',
   const { url, received } = await httpReceiver(status(200, 'ok'));
   const urlFile = path.join(folder.path, 'hook');
   writeFileSync(urlFile, `${url}\n`);
-  expect((await sendBy('slack', { urlFile })).outcome).toBe('delivered');
+  const fresh = { ...notice, atMs: NOW_MS - 60_000 };
+  expect((await sendBy('slack', { urlFile }, fresh)).outcome).toBe('delivered');
   const { text, mrkdwn } = JSON.parse(received[0]!.body);
   expect(mrkdwn).toBe(false);
   expect(text).toBe('n1: x"} &lt;!channel&gt; &amp; ] \ufffd \\');
   const shown = slackText('@all [a](http://b) <http://c|d>');
   expect(shown).not.toMatch(/@all|\]\(|:\/\/|[<>]/);
   expect(shown.replaceAll('\u2060', '')).toBe('@all [a](http://b) &lt;http://c|d&gt;');
+});
+
+test('a chat message that has waited says since when, because a chat shows only when it arrived', async () => {
+  const { url, received } = await httpReceiver(status(200, 'ok'));
+  const urlFile = path.join(folder.path, 'hook');
+  writeFileSync(urlFile, `${url}\n`);
+  await sendBy('slack', { urlFile }, { ...notice, text: 'scan' });
+  expect(JSON.parse(received[0]!.body).text).toBe('n1: scan (queued at 2026-01-02 03:04 UTC)');
 });
 
 test('what a chat answers does not bring its secret address into the log', async () => {

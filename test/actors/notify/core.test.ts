@@ -264,6 +264,8 @@ test('in quiet hours only the most severe is told; the rest waits for their end'
   expect(sent.map(({ severity }) => severity)).toEqual([9]);
   pass(11 * MINUTE_MS);
   expect(sent.map(({ severity }) => severity)).toEqual([9, 6]);
+  expect(sent[0]!.text).toMatch(/severity 9$/);
+  expect(sent[1]!.text).toMatch(/severity 6 \(as of 2026-01-15 12:00 UTC\)$/);
 });
 
 test('what a channel did not take is tried again, later each time, and delivered once', () => {
