@@ -99,7 +99,7 @@ const tellDropped = (state: State, channel: Channel, atMs: number): void => {
   put(state, channel, {
     id: uuidOf(state.crypto.sha256(utf8(`dropped ${channel} ${atMs}`))),
     ...{ kind: 'left-out', matter: DROPPED, change: 'new', severity: 10, atMs },
-    text: `${count} messages were dropped while this channel did not take any, the least severe first`,
+    text: `${count} messages were dropped, because the receiver rejected them (see the node's log) or they were the least severe in a full queue`,
     facts: { total: count },
   });
 };

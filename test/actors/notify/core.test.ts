@@ -303,6 +303,7 @@ test('a message that its receiver refuses again and again holds up no other', ()
     [6, 'incident'],
     [10, 'left-out'],
   ]);
+  expect(sent[1]!.text).toContain('rejected');
 });
 
 test('a full queue drops the least severe first, and says how many', () => {
