@@ -3,6 +3,7 @@ import { type ComponentType, lazy, Suspense, useEffect, useRef } from 'react';
 import { Link, Route, Switch, useLocation } from 'wouter';
 import { startLive, useLive } from './node/live.ts';
 import { useOutdated } from './node/outdated.ts';
+import { client } from './node/queries.ts';
 import { askWhoIsHere, useMayRead, useSession } from './node/session.ts';
 import { Now } from './pages/now.tsx';
 import { Guarded } from './parts/guarded.tsx';
@@ -141,6 +142,18 @@ const Views = ({ at }: { at: string }) => (
   </>
 );
 
+/** A node that was away may have restarted, which ends all sessions and can change answers that are not polled, such as its settings. */
+const useReturn = (): void => {
+  const { isConnected, isRefused, heardMs } = useLive();
+  const isLost = !isConnected && heardMs > 0;
+  const wasLost = useRef(false);
+  useEffect(() => {
+    if (isLost || isRefused) askWhoIsHere();
+    else if (wasLost.current) void client.refetchQueries({ type: 'active', stale: true });
+    wasLost.current = isLost;
+  }, [isLost, isRefused]);
+};
+
 export const App = () => {
   const [at] = useLocation();
   const main = useRef<HTMLElement>(null);
@@ -148,9 +161,7 @@ export const App = () => {
   const session = useSession();
   const mayRead = useMayRead();
   useEffect(() => (mayRead ? startLive() : undefined), [mayRead]);
-  useEffect(() => {
-    if (!isConnected && heardMs > 0) askWhoIsHere();
-  }, [isConnected, heardMs]);
+  useReturn();
   const shown = useRef(at);
   useEffect(() => {
     // After a navigation, keyboard users continue at the top of the new page.

@@ -118,3 +118,62 @@ test(
     expect(await page.locator('.blank').textContent()).toBe('Older entries are no longer kept.');
   },
 );
+
+/** Opens the settings, and stops the node behind its proxy. The function that is returned starts the node again. */
+const loseNode = async (page: Page): Promise<() => void> => {
+  const settings = [{ path: 'node.name', value: 'before', source: '--set' }];
+  await page.route('**/api/v1/runtime/settings', (route) => route.fulfill({ json: { settings } }));
+  await page.goto(`${host().url}/settings`);
+  await passUntil(page, 'before');
+  let isAway = true;
+  await page.route('**/api/v1/**', (route) =>
+    isAway ? route.fulfill({ status: 502, body: '<html>' }) : route.fallback(),
+  );
+  let asked = 0;
+  page.on('response', (response) => {
+    if (response.url().endsWith('/session')) asked += 1;
+  });
+  // The page drops the silent stream, and then gives up asking who is logged in.
+  const hasGivenUp = async (): Promise<boolean> => {
+    await page.clock.runFor(1000);
+    return asked >= 3;
+  };
+  await expect.poll(hasGivenUp, { timeout: PATIENCE_MS / 2 }).toBe(true);
+  return () => {
+    isAway = false;
+  };
+};
+
+/** Lets a few seconds pass, far fewer than the minute after which the page asks for the session anyway. */
+const expectSoon = async (page: Page, text: string): Promise<void> => {
+  await page.clock.runFor(3000);
+  await page.getByText(text).waitFor({ timeout: PATIENCE_MS / 8 });
+};
+
+test(
+  'a node that has restarted is shown with its new settings (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    const start = await loseNode(page);
+    const settings = [{ path: 'node.name', value: 'after', source: '--set' }];
+    await page.route('**/runtime/settings', (route) => route.fulfill({ json: { settings } }));
+    start();
+    await expectSoon(page, 'after');
+    await expect.poll(() => page.locator('.banner').count()).toBe(0);
+  },
+);
+
+test(
+  'a node whose restart has ended the session asks for a login, and is not called silent (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    await loseNode(page);
+    const json = { name: null, role: null, by: null, untilMs: null, logins: ['password'] };
+    await page.route('**/api/v1/**', (route) =>
+      route.fulfill(route.request().url().endsWith('/session') ? { json } : { status: 401 }),
+    );
+    await expectSoon(page, 'Log in to see this node.');
+  },
+);

@@ -7,7 +7,7 @@ import { FIRST } from '#actors/api/client.ts';
 import { type News, newsOf } from '../words/news.ts';
 import { steady } from '../words/steady.ts';
 import type { Overview } from './answers.ts';
-import { ask, PREFIX } from './api.ts';
+import { ask, PREFIX, Refusal } from './api.ts';
 
 export type Live = {
   readonly overview: Overview | undefined;
@@ -18,6 +18,8 @@ export type Live = {
   /** The unmodified frames of the last minute, oldest first. Rates are computed from them. */
   readonly minute: readonly Overview[];
   readonly isConnected: boolean;
+  /** Whether the node answers, but no longer knows the user. */
+  readonly isRefused: boolean;
   readonly news: News | undefined;
 };
 
@@ -29,6 +31,7 @@ export const SILENT_MS = 6000;
 
 let live: Live = {
   ...{ overview: undefined, heardMs: 0, aheadMs: 0, minute: [], isConnected: false },
+  isRefused: false,
   news: undefined,
 };
 const listeners = new Set<() => void>();
@@ -49,6 +52,7 @@ const heard = (frame: Overview): void => {
   const overview = steady(frame, minute);
   change({
     ...{ overview, heardMs, aheadMs: overview.atMs - heardMs, isConnected: true },
+    isRefused: false,
     minute: [...minute, frame],
     news: newsOf(live.news, overview),
   });
@@ -79,8 +83,8 @@ const askOnce = async (): Promise<void> => {
   try {
     heard(await askOverview());
     later(ASKING_MS, () => void askOnce());
-  } catch {
-    change({ isConnected: false });
+  } catch (fault) {
+    change({ isConnected: false, isRefused: fault instanceof Refusal && fault.status === 401 });
     later(RETRY_MS, listen);
   }
 };
