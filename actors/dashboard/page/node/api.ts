@@ -34,10 +34,15 @@ export type Call = {
   readonly method?: string;
   readonly body?: unknown;
   readonly signal?: AbortSignal;
+  /** The node makes a change only once for each key. */
+  readonly key?: string;
 };
 
 /** `path` is relative to /api/v1, or includes that prefix as the API's `next` links do. */
-export const ask = async <T>(path: string, { method, body, signal }: Call = {}): Promise<T> => {
+export const ask = async <T>(
+  path: string,
+  { method, body, signal, key }: Call = {},
+): Promise<T> => {
   const url = path.startsWith(PREFIX) ? path : PREFIX + path;
   const response = await fetch(url, {
     method: method ?? 'GET',
@@ -45,6 +50,7 @@ export const ask = async <T>(path: string, { method, body, signal }: Call = {}):
     ...(body !== undefined && { body: JSON.stringify(body) }),
     headers: {
       ...authorization(),
+      ...(key !== undefined && { 'idempotency-key': key }),
       ...(body !== undefined && { 'content-type': 'application/json' }),
     },
   }).catch((fault: unknown) => {

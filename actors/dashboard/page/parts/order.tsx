@@ -1,6 +1,6 @@
 /** An action that an operator can take. It describes its effect, asks for a reason, and shows the outcome. */
-import { type FormEvent, type ReactNode, useState } from 'react';
-import { ask } from '../node/api.ts';
+import { type FormEvent, type ReactNode, useRef, useState } from 'react';
+import { ask, Refusal } from '../node/api.ts';
 import { client } from '../node/queries.ts';
 import { type Role, useMayOrder } from '../node/session.ts';
 import { type Outcome, outcomeSays } from '../words/outcome.ts';
@@ -26,25 +26,50 @@ type Props = {
   readonly onSaid?: (said: string) => void;
 };
 
-type Asking = Props & { readonly onEnd: (said?: string) => void };
+type Asking = Props & {
+  readonly onEnd: (said?: string) => void;
+  /** Receives an outcome that arrives after the dialog was closed. */
+  readonly onLate: (said: string) => void;
+};
 
-const Question = ({ label, says, path, hasReason = true, onEnd, ...rest }: Asking) => {
+/** `typed` holds the values of the form. The body can differ for the same values, since it may count from the present. */
+type Attempt = { readonly typed: string; readonly key: string; readonly body: object };
+
+/** `randomUUID` is missing on a page that a proxy serves without TLS. */
+const newKey = (): string => crypto.getRandomValues(new Uint32Array(4)).join('-');
+
+/** Whether the failure is not the node's own answer, which may have been lost on its way. */
+const isUnanswered = (fault: unknown): boolean =>
+  !(fault instanceof Refusal) || [0, 502, 504].includes(fault.status);
+
+const Question = ({ label, says, path, hasReason = true, onEnd, onLate, ...rest }: Asking) => {
   const { method = 'POST', body, fields, bodyOf } = rest;
   const [fault, setFault] = useState('');
   const [isBusy, setBusy] = useState(false);
+  const unanswered = useRef<Attempt>(undefined);
   const give = async (event: FormEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
-    const form = new FormData(event.currentTarget);
+    const element = event.currentTarget;
+    const form = new FormData(element);
     const reason = String(form.get('reason') ?? '').trim();
     const whole = { ...body, ...bodyOf?.(form), ...(hasReason && { reason }) };
     const isEmpty = body === undefined && bodyOf === undefined && !hasReason;
+    const typed = JSON.stringify([...form]);
+    const last = unanswered.current;
+    const attempt = last?.typed === typed ? last : { typed, key: newKey(), body: whole };
     setBusy(true);
     try {
-      const outcome = await ask<Outcome>(path, { method, ...(!isEmpty && { body: whole }) });
-      onEnd(outcomeSays(outcome ?? {}));
+      const call = { method, key: attempt.key, ...(!isEmpty && { body: attempt.body }) };
+      const outcome = await ask<Outcome>(path, call);
+      (element.isConnected ? onEnd : onLate)(outcomeSays(outcome ?? {}));
       await client.invalidateQueries();
     } catch (refusal) {
-      setFault((refusal as Error).message);
+      let { message } = refusal as Error;
+      if (isUnanswered(refusal)) {
+        unanswered.current = attempt;
+        message += ' The order may have been carried out anyway.';
+      }
+      (element.isConnected ? setFault : onLate)(message);
       setBusy(false);
     }
   };
@@ -71,10 +96,13 @@ export const Order = (props: Props) => {
   const [isOpen, setOpen] = useState(false);
   const [said, setSaid] = useState('');
   if (!may) return null;
-  const end = (outcome = ''): void => {
-    setOpen(false);
+  const say = (outcome: string): void => {
     setSaid(outcome);
     onSaid?.(outcome);
+  };
+  const end = (outcome = ''): void => {
+    setOpen(false);
+    say(outcome);
   };
   return (
     <>
@@ -82,7 +110,7 @@ export const Order = (props: Props) => {
         {label}
       </button>
       {said !== '' && <span role="status">{said}</span>}
-      {isOpen && <Question {...props} onEnd={end} />}
+      {isOpen && <Question {...props} onEnd={end} onLate={say} />}
     </>
   );
 };

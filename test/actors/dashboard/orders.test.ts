@@ -1,0 +1,68 @@
+/** What an operator does on the page is neither done twice nor lost when its answer goes astray. */
+import type { Page, Route } from 'playwright-core';
+import { expect, test } from 'vitest';
+import { PATIENCE_MS, visit, WITH_BROWSER } from './visit.ts';
+
+const { host, newPage } = visit(3);
+
+const ANN = { name: 'ann', role: 'operator', by: 'password', untilMs: null, logins: ['password'] };
+const REFUSED = { status: 400, json: { code: 'bad-parameter', detail: 'that is no address' } };
+
+const asOperator = async (): Promise<Page> => {
+  const page = await newPage();
+  page.setDefaultTimeout(PATIENCE_MS / 4);
+  const paths = { '/orders/block': { post: {} } };
+  await page.route('**/api/v1/session', (route) => route.fulfill({ json: ANN }));
+  await page.route('**/api/v1/openapi.json', (route) => route.fulfill({ json: { paths } }));
+  await page.goto(`${host().url}/enforcement`);
+  return page;
+};
+
+const openForm = async (page: Page): Promise<void> => {
+  await page.getByRole('button', { name: 'Block an address' }).click();
+  await page.getByLabel('Reason').fill('a scanner');
+};
+
+/** Sends the open form, and returns its request before that is answered. */
+const block = async (page: Page, target: string): Promise<Route> => {
+  const sent = Promise.withResolvers<Route>();
+  await page.route('**/api/v1/orders/block', sent.resolve, { times: 1 });
+  await page.getByLabel('Addresses').fill(target);
+  await page.getByRole('dialog').getByRole('button', { name: 'Block an address' }).click();
+  return sent.promise;
+};
+
+test(
+  'an order whose answer was lost is repeated with its key, and any other gets a new one (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await asOperator();
+    await openForm(page);
+    const keys: (string | undefined)[] = [];
+    const give = async (target: string, answer: object): Promise<void> => {
+      const route = await block(page, target);
+      keys.push(route.request().headers()['idempotency-key']);
+      await route.fulfill(answer);
+    };
+    await give('192.0.2.1', REFUSED);
+    await give('192.0.2.1', { status: 504 });
+    await give('192.0.2.1', { status: 409, json: { detail: 'still in progress' } });
+    await give('192.0.2.1', { status: 502 });
+    await give('192.0.2.2', { status: 502 });
+    expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 1, 1, 4]);
+    await page.getByRole('alert').getByText('may have been carried out').waitFor();
+  },
+);
+
+test(
+  'an order that is refused after its dialog was closed says so (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await asOperator();
+    await openForm(page);
+    const route = await block(page, 'nonsense');
+    await page.getByRole('button', { name: 'Leave it' }).click();
+    await route.fulfill(REFUSED);
+    await page.getByRole('status').getByText(REFUSED.json.detail).waitFor();
+  },
+);
