@@ -66,3 +66,10 @@ test(
     await page.getByRole('status').getByText(REFUSED.json.detail).waitFor();
   },
 );
+
+test('a logout that has failed says so (needs chromium)', WITH_BROWSER, async () => {
+  const page = await asOperator();
+  await page.route('**/api/v1/logout', (route) => route.abort());
+  await page.getByRole('button', { name: 'Log out' }).click();
+  expect(await page.getByRole('alert').textContent()).toContain('may still be logged in');
+});

@@ -24,10 +24,29 @@ const logIn = async (data: FormData, isByToken: boolean): Promise<void> => {
   throw new Error('That is not the token of this node.');
 };
 
-const logOut = async (): Promise<void> => {
-  logInWith('');
-  await ask('/logout', { method: 'POST', body: {} }).catch(() => {}); // There may have been no session.
-  await client.invalidateQueries();
+const LogOut = ({ by }: Pick<Session, 'by'>) => {
+  const [fault, setFault] = useState('');
+  const logOut = async (): Promise<void> => {
+    logInWith('');
+    setFault('');
+    await ask('/logout', { method: 'POST', body: {} }).catch(({ message }: Error) => {
+      // Only the node can end a session. The page forgets a token by itself, and that node may have no sessions.
+      if (by === 'password' || by === 'oidc') setFault(`You may still be logged in. ${message}`);
+    });
+    await client.invalidateQueries();
+  };
+  return (
+    <>
+      <button type="button" className="quiet" onClick={() => void logOut()}>
+        Log out
+      </button>
+      {fault !== '' && (
+        <p className="bad" role="alert">
+          {fault}
+        </p>
+      )}
+    </>
+  );
 };
 
 type FormProps = { readonly logins: Session['logins']; readonly onEnd: () => void };
@@ -95,11 +114,7 @@ export const Who = () => {
     <div>
       {role === null ? 'not logged in' : `${name}: ${MAY[role]}`}
       <br />
-      {isKnown && (
-        <button type="button" className="quiet" onClick={() => void logOut()}>
-          Log out
-        </button>
-      )}
+      {isKnown && <LogOut by={by} />}
       {!isKnown && logins.length > 0 && <LogIn logins={logins} look="quiet" />}
     </div>
   );
