@@ -143,9 +143,11 @@ export const heedSegment = (
 ): void => {
   const bytes = view.getUint32(at + P.payloadBytes, true);
   const flags = view.getUint8(at + P.tcpFlags);
+  // A window field that the capture cut off must not look like a zero window.
+  const hasWindow = (view.getUint8(at + P.marks) & PACKET_MARK.headerCut) === 0;
   if (bytes > 0 && forward) heedRequest(slab, base, view, at, bytes);
   else if (bytes > 0) heedResponse(slab, base, pauseUs);
-  else if (forward && flags === TCP_FLAG.ack) {
+  else if (forward && flags === TCP_FLAG.ack && hasWindow) {
     heedWindow(slab, base, view.getUint16(at + P.windowBytes, true), pauseUs);
   }
   if (!forward && (flags & ENDING) !== 0) heedEnd(slab, base);

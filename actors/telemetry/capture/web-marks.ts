@@ -54,8 +54,9 @@ const BODY_LENGTH = /\r\ncontent-length: *(\d{1,15})/i;
 /** What the server has to wait for after a segment of `bytes` that begins a request with `text`; one of UNFINISHED. */
 export const unfinishedOf = (text: string, bytes: number): number => {
   const headEnd = text.indexOf('\r\n\r\n');
-  // If long cookies fill the inspected text, the end of the headers may lie beyond it.
-  if (headEnd < 0) return text.length < REQUEST_BYTES ? UNFINISHED.midway : UNFINISHED.no;
+  // The end of the headers may lie beyond the text, if long cookies fill it or a snap length has cut it.
+  const isWhole = text.length === bytes && bytes < REQUEST_BYTES;
+  if (headEnd < 0) return isWhole ? UNFINISHED.midway : UNFINISHED.no;
   const length = BODY_LENGTH.exec(text);
   const bodyBytes = bytes - headEnd - 4;
   if (length === null || length.index >= headEnd || Number(length[1]) <= bodyBytes)
