@@ -91,6 +91,8 @@ const countAttempt = (words: Uint32Array, at: number, print: number, second: num
     words[at + E.print] = print;
     words[at + E.second] = words[at + E.rounds] = 0;
   }
+  // After the clock has stepped back, the rounds of several seconds would add up to a flood in the newest one.
+  if (second < words[at + E.second]! - 1) return;
   if (second > words[at + E.second]!) {
     words[at + E.second] = second;
     words[at + E.rounds] = words[at + E.rounds]! + 1;

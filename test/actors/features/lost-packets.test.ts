@@ -147,6 +147,20 @@ test('half-open checks count the same if their resets overtake the SYN-ACKs', ()
   expect(countsOf(3)).toEqual(countsOf(1));
 });
 
+test('half-open checks stay a routine if the clock steps back by five seconds', () => {
+  const checks = Array.from({ length: 200 }, (_, k) => {
+    const [atMs, port, service] = [100 * k - (k < 150 ? 0 : 5_000), 50_000 + k, 8_000 + (k % 10)];
+    const there = { fromPort: port, toPort: service };
+    return [
+      { ...HANDSHAKE[0]!, ...there, atMs },
+      { ...HANDSHAKE[1]!, fromPort: service, toPort: port, atMs: atMs + 1 },
+      { ...out, ...there, atMs: atMs + 2, flags: RST, sequence: 101 },
+    ];
+  });
+  const { of } = lastWindow(windowsOf(checks.flat()), 'destination', SERVER, 10_000);
+  expect(of('retries') / of('synOnly')).toBeGreaterThan(0.9);
+});
+
 /** The responses that count as reflected at a client, if each is seen `lateMs` before a datagram that the client sends back. */
 const reflectedAt = (client: string, lateMs: number, question: number, bytes = 120): number => {
   const packets = Array.from({ length: 100 }, (_, k): Packet[] => {
