@@ -115,6 +115,9 @@ export const PACKET = layoutOf({
 /** Where a web request stops that begins in a packet and is not seen to end. */
 export const UNFINISHED = { no: 0, midway: 1, beforeBody: 2 } as const;
 
+/** In `domainTail`, it replaces the hash of a redirect's target that was cut off. */
+export const UNSEEN_REDIRECT = 2;
+
 /**
  * The first twelve characters of a domain are stored as two six-digit numbers in base 39, most significant digit first. A digit is
  * the 1-based index of its character in this string, and 0 ends the text.

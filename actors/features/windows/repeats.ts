@@ -2,7 +2,7 @@
  * Whether a client repeats one request and gets the same response. Legitimate busy programs request or send different things, but
  * these often have one size. So sizes are enough to count a bot at its server, and not to accuse the client itself.
  */
-import { REPEATS_MAX, REPEATS_UNIT } from '#proto/flow-batch.ts';
+import { REPEATS_MAX, REPEATS_UNIT, UNSEEN_REDIRECT } from '#proto/flow-batch.ts';
 import type { Segment } from './segment.ts';
 import { isWeb, type Turn } from './turn.ts';
 
@@ -95,9 +95,10 @@ const noteFetch = ({ fetches }: Repeats, hash: number): void => {
   fetches.newest = hash;
 };
 
-/** Takes back a fetch that the server redirects to itself. Clients follow such a loop many times for each request. */
+/** Takes back a fetch that the server may have redirected to itself. Clients follow such a loop many times for each request. */
 export const noteRedirect = ({ fetches }: Repeats, hash: number): void => {
-  if (hash === fetches.newest) fetches.length = Math.max(0, fetches.length - 1);
+  if (hash !== fetches.newest && hash !== UNSEEN_REDIRECT) return;
+  fetches.length = Math.max(0, fetches.length - 1);
 };
 
 /** Replaces the hash of a fetch if only sizes are compared. */

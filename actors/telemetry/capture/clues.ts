@@ -5,7 +5,7 @@
 
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
-import { PACKET, SPEECH } from '#proto/flow-batch.ts';
+import { PACKET, SPEECH, UNSEEN_REDIRECT } from '#proto/flow-batch.ts';
 import { isAlarmAt } from './appliances.ts';
 import { certificateDoubtsAt } from './certificate.ts';
 import { doubtsOfDelivery, doubtsOfLetter, isDelivery } from './delivery-doubts.ts';
@@ -88,8 +88,13 @@ const fetchHashOf = (head: string): number => {
 const REDIRECT =
   /^HTTP\/1\.[01] 30[12378] .*?\r\nLocation: (?:http:\/\/[^/\r]{1,100})?(\/[^ \r]*)/is;
 
+const REDIRECT_STATUS = /^HTTP\/1\.[01] 30[12378]/;
+const LOCATION_OR_END = /\r\n(?:Location:[^\r]*)?\r/i;
+
 /** The hash of the GET request with which a client follows this response; 0 if it is no redirect. */
 const nextFetchHashOf = (head: string): number => {
+  if (!REDIRECT_STATUS.test(head)) return 0;
+  if (!LOCATION_OR_END.test(head)) return UNSEEN_REDIRECT;
   const target = REDIRECT.exec(head)?.[1];
   return target === undefined ? 0 : hashOfLetters(`GET ${target}`);
 };

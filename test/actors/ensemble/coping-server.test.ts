@@ -172,3 +172,11 @@ test.each([
   };
   expect(await actionsOf(polling(GET, redirect))).toEqual([action]);
 });
+
+test('a redirect whose target is cut off may be a loop', async () => {
+  const redirect: Answer = (line) => {
+    line.wait(300_000);
+    line.say('server', 300, 'HTTP/1.1 301 Moved\r\nLocation: /hea');
+  };
+  expect(await actionsOf(polling(GET, redirect))).toEqual(['rate_limit']);
+});
