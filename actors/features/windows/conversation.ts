@@ -65,7 +65,7 @@ export const E = {
   speech: 6,
   /** The bytes that the responder has sent since the initiator's last payload. */
   answered: 7,
-  /** A value of WAIT in the low 3 bits, and above them the low 29 bits of the initiator's next sequence number (stalls.ts). */
+  /** A value of WAIT and a flag in the low 4 bits, and above them the low 28 bits of the initiator's next sequence number (stalls.ts). */
   wait: 8,
   /** Logins that were refused, up to REFUSALS_MAX. */
   refusals: 9,

@@ -10,8 +10,10 @@ const BEGINNING_BYTES_MAX = 4_096;
 
 const WORD_BYTES_MAX = 100;
 
-const WAIT_BITS = 3;
-const WAIT_MASK = (1 << WAIT_BITS) - 1;
+const WAIT_BITS = 4;
+const WAIT_MASK = 0b0111;
+const ACKED_EARLY = 0b1000;
+const SEQUENCE_MASK = -1 << WAIT_BITS;
 const waitOf = (words: Uint32Array, at: number): number => words[at + E.wait]! & WAIT_MASK;
 const setWait = (words: Uint32Array, at: number, wait: number): void => {
   words[at + E.wait] = (words[at + E.wait]! & ~WAIT_MASK) | wait;
@@ -38,7 +40,7 @@ const RESENT_BYTES_MAX = 65_535;
  */
 const isRetransmission = ({ words }: Connections, at: number, p: Segment): boolean => {
   const end = (p.sequence + p.payloadBytes) << WAIT_BITS;
-  const ahead = (end - (words[at + E.wait]! & ~WAIT_MASK)) >> WAIT_BITS;
+  const ahead = (end - (words[at + E.wait]! & SEQUENCE_MASK)) >> WAIT_BITS;
   if (ahead > 0 && ahead <= p.payloadBytes) words[at + E.wait] = end | waitOf(words, at);
   return ahead <= 0 && ahead >= -RESENT_BYTES_MAX;
 };
@@ -51,11 +53,23 @@ export const isEarlyAck = ({ words }: Connections, at: number, p: Segment): bool
   p.payloadBytes === 0 &&
   p.tcpFlags === TCP_FLAG.ack &&
   words[at + E.state] === STATE.complete &&
-  ((p.acknowledgement << WAIT_BITS) - (words[at + E.wait]! & ~WAIT_MASK)) >> WAIT_BITS > 0;
+  ((p.acknowledgement << WAIT_BITS) - (words[at + E.wait]! & SEQUENCE_MASK)) >> WAIT_BITS > 0;
 
 /** Whether the initiator's segment `p` continues its payload without a gap. After a gap, an acknowledgement was not early. */
 export const isNextPayload = ({ words }: Connections, at: number, p: Segment): boolean =>
-  p.payloadBytes > 0 && p.sequence << WAIT_BITS === (words[at + E.wait]! & ~WAIT_MASK);
+  p.payloadBytes > 0 && p.sequence << WAIT_BITS === (words[at + E.wait]! & SEQUENCE_MASK);
+
+/** Notes whether the initiator's segment `p` acknowledges a response that the sensor has yet to see. */
+export const heedAcknowledgement = ({ words }: Connections, at: number, p: Segment): void => {
+  const next = words[at + E.answerNext]!;
+  // A FIN takes a sequence number too.
+  const isEarly = next === 0 || ((p.acknowledgement - next) | 0) > 1;
+  words[at + E.wait] = (words[at + E.wait]! & ~ACKED_EARLY) | (isEarly ? ACKED_EARLY : 0);
+};
+
+/** Whether the client has got its response already. The time until the sensor sees it is then a delay of the tap, not of the server. */
+export const isAckedEarly = ({ words }: Connections, at: number): boolean =>
+  (words[at + E.wait]! & ACKED_EARLY) !== 0;
 
 const isWordAfterPause = ({ turn }: Connections, p: Segment): boolean =>
   turn.idleSeconds >= SILENCE_MIN_S && p.payloadBytes > 0 && p.payloadBytes <= WORD_BYTES_MAX;

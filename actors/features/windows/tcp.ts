@@ -6,7 +6,7 @@ import { type Connections, E, HALF_BITS, LOW_HALF, REFUSALS_MAX, STATE } from '.
 import { forgetIgnored, hasRequest, holdRequest, isHeld, releaseRequest } from './fast-open.ts';
 import type { Segment } from './segment.ts';
 import { heedAnswer, heedGap } from './ssh-logins.ts';
-import { heedWait } from './stalls.ts';
+import { heedAcknowledgement, heedWait, isAckedEarly } from './stalls.ts';
 import { CONTROL_BYTES_MAX } from './turn.ts';
 import { heedUpgrade, isUpgrading } from './web-sockets.ts';
 
@@ -263,7 +263,8 @@ const measureWait = (table: Connections, at: number, p: Segment): void => {
   const { turn, words } = table;
   const before = words[at + E.answered]!;
   const isContent = before <= PREAMBLE_BYTES_MAX && p.payloadBytes > CONTROL_BYTES_MAX;
-  if (before === 0 || isContent) turn.waitedSeconds = turn.idleSeconds;
+  if ((before === 0 || isContent) && !isAckedEarly(table, at))
+    turn.waitedSeconds = turn.idleSeconds;
   const isFailure = p.speech === SPEECH.webAnswer && (p.webMarks & PACKET_MARK.failure) !== 0;
   if (isFailure && !isUpgrading(table, at)) turn.waitedSeconds += FAILURE_S;
 };
@@ -369,7 +370,8 @@ export const followTcp = (
   turn.stray ||= isUnheeded(table, at, p);
   heedWait(table, at, p);
   overhear(table, at, p);
-  if (!turn.fromInitiator) heedGap(table, at, p);
+  if (turn.fromInitiator) heedAcknowledgement(table, at, p);
+  else heedGap(table, at, p);
   listen(table, at, p);
   if (turn.completed || turn.engaged) releaseRequest(table, at, p);
   if ((flags & fin) !== 0 && ENDS.has(table.words[at + E.state]!)) {

@@ -180,3 +180,24 @@ test('a redirect whose target is cut off may be a loop', async () => {
   };
   expect(await actionsOf(polling(GET, redirect))).toEqual(['rate_limit']);
 });
+
+test('a prompt server copes although the tap delays its packets by 200 ms', async () => {
+  const skewed = (scene: Scene): void => {
+    for (let k = 0; k < 150; k += 1) {
+      const ends = { client: STRANGER, clientPort: 20_000 + k, server: scene.inside(2), port: 80 };
+      const line = talk(scene, { ...ends, tripUs: 500, atUs: scene.beganUs + k * 2_000 });
+      line.open();
+      for (let turn = 0; turn < 24; turn += 1) {
+        line.wait(300_000);
+        line.say('client', 120, GET);
+        // A prompt server acknowledges a request with its response.
+        scene.packets.pop();
+        line.say('server', 700, OK);
+      }
+    }
+    for (const [k, one] of scene.packets.entries()) {
+      if (one.fromPort === 80) scene.packets[k] = { ...one, timeUs: one.timeUs + 200_000 };
+    }
+  };
+  expect(await actionsOf(skewed)).toEqual(['rate_limit']);
+});
