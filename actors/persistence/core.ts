@@ -125,7 +125,8 @@ const stand = (state: State, standing: Standing, fx: Fx): void => {
 const fencedOut = (state: State, fx: Fx): void => {
   state.holds = false;
   fx.emit('fenced', 1);
-  fx.log('warn', 'another node has taken the SQL lease: this one only compares from now on');
+  const cause = 'another node has taken the SQL lease, or the database was restored';
+  fx.log('warn', `${cause}: this node only compares until it has the lease again`);
 };
 
 /** The lease was lost before the current batch was written. The new holder writes it, and this projector compares it. */

@@ -124,6 +124,8 @@ type Session = {
   hasGenesis: boolean;
   /** A statement failed on a missing table or column. The server may have come back empty, or from a backup of an earlier release. */
   lacksTables: boolean;
+  /** Why the last attempt to take or renew the lease failed, or '' if it did not. */
+  leaseFault: string;
   /** For each validator, the newest row that is not in SQL yet. */
   readonly validators: Map<string, ValidatorRow>;
   /** Commands run one at a time, because they would otherwise conflict on the lease row. */
@@ -265,8 +267,12 @@ const compare = async (session: Session, blocks: Uint8Array): Promise<Self> => {
   }
 };
 
+const LEASE_FAILS = 'the SQL lease cannot be taken or renewed; it is tried again';
+
 /** Renews the lease if it is held, and otherwise tries to take it. */
 const lease = async (session: Session): Promise<void> => {
+  const said = session.leaseFault;
+  session.leaseFault = '';
   try {
     await restoreTables(session);
     if (session.lease === undefined) {
@@ -277,8 +283,13 @@ const lease = async (session: Session): Promise<void> => {
   } catch (error) {
     const message = failure(session, error);
     if (message.kind === 'diverged') return session.deliver(message);
+    // Without the lease nothing is written, so no other command would meet the fault.
+    if (message.kind === 'unavailable') {
+      const { reason } = message;
+      if (reason !== said) session.port.log('warn', LEASE_FAILS, { reason });
+      session.leaseFault = reason;
+    }
     const lost: Self = { kind: 'lease', holds: false, height: 0, hasAcks: true };
-    // An unreachable database is reported by the commands that have something to write.
     session.deliver(message.kind === 'fenced' ? lost : { kind: 'leaseKept' });
   }
 };
@@ -342,6 +353,7 @@ export const io: Io<PersistenceConfig, Self, Commands> = (config, port) => {
     height: undefined,
     hasGenesis: false,
     lacksTables: false,
+    leaseFault: '',
     validators: new Map(),
     turn: Promise.resolve(),
     closing: new AbortController(),

@@ -42,6 +42,18 @@ test('a projector whose database fails just after it took the lease still learns
   ]);
 });
 
+test('a lease that cannot be taken after an incomplete restore is logged once, with the cause', async () => {
+  const { commands, close, said } = await sqlAdapter(server.settings.url);
+  await commands.open(null);
+  await database.query('TRUNCATE projector_lease');
+  await database.query('ALTER TABLE projector_lease DROP CONSTRAINT projector_lease_pkey');
+  for (let renewal = 0; renewal < 3; renewal++) await commands.lease(null);
+  await close?.();
+  expect(said.slice(1)).toEqual([
+    expect.stringMatching(/lease cannot be taken.*no unique.*finish or repeat the restore/),
+  ]);
+});
+
 test('a database that was set back to a backup gets no gap: the projector hears where it ends', async () => {
   const { commands, close, mailbox } = await sqlAdapter(server.settings.url);
   await commands.open(null);
