@@ -66,6 +66,21 @@ const filesOf = (source: FileSource, port: IoPort<Self>): readonly InputFile[] =
   return usable.value.files;
 };
 
+/** Another host or user may lead to the same table, as after a failover, and its rows are then analysed twice. */
+const resumed = (
+  last: Position | undefined,
+  source: SourceConfig,
+  files: readonly InputFile[],
+  port: IoPort<Self>,
+): Position => {
+  const now = nameOf(source);
+  if (source.kind === 'postgres' && last?.source.startsWith('postgres:') && last.source !== now) {
+    const text = 'the table of flows is read from its first row, because its place has changed';
+    if (last.table !== undefined) port.log('warn', text, { before: last.source, now });
+  }
+  return nextPosition(last, now, files, RUN);
+};
+
 const deliveringTo =
   (port: IoPort<Self>) =>
   (message: Self): void => {
@@ -98,7 +113,7 @@ export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
       begin: () => {
         progress.save();
         void reading.close();
-        position = nextPosition(store.load(), nameOf(source), files, RUN);
+        position = resumed(store.load(), source, files, port);
         store.save(position);
         reading = position.complete ? noReading() : open(position);
         progress.follow(reading);

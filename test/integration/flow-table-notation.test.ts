@@ -1,5 +1,5 @@
-/** A table that grows may have only a row or two when the node first asks for it. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+/** Tables that are unusual: short at the first query, with other bytes or keys, or set back while they are read. */
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { PostgresConfig } from '#actors/telemetry/config.ts';
 import { openPages } from '#actors/telemetry/table/pages.ts';
 import { F, FEATURE_COUNT } from '#proto/flow-batch.ts';
@@ -13,12 +13,71 @@ import { fillFlowTable } from '#test/kit/traffic/flow-table.ts';
 import { logFolder } from '#test/kit/traffic/judged-log.ts';
 import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
 
-describe.skipIf(!hasPostgres)(`the first page of a table of flows ${NEEDS_POSTGRES}`, () => {
+describe.skipIf(!hasPostgres)(`an unusual table of flows ${NEEDS_POSTGRES}`, () => {
   let server: PostgresServer;
   beforeAll(async () => {
     server = await postgresServer();
   });
   afterAll(() => server.close());
+
+  /** Opens a table, and collects what is logged about it. */
+  const opened = (table: string) => {
+    const said: string[] = [];
+    const pages = openPages({ url: server.url, table, key: 'id' } as PostgresConfig, {
+      emit: () => undefined,
+      log: (_level, text, fields) => void said.push(`${text} ${JSON.stringify(fields)}`),
+    });
+    onTestFinished(pages.close);
+    return { fetch: pages.fetch, said };
+  };
+
+  test('keys that begin anew below the last one read are logged once, and an empty table is not', async () => {
+    await fillFlowTable(server, 'emptied', 10);
+    const { fetch, said } = opened('emptied');
+    await fetch('10', 5);
+    await server.execute('TRUNCATE emptied');
+    await fetch('10', 5);
+    expect(said).toEqual([]);
+    await fillFlowTable(server, 'emptied', 8, 2);
+    await fetch('10', 5);
+    await fetch('10', 5);
+    expect(said).toEqual([expect.stringMatching(/ends below.*"after":"10","last":"9"/)]);
+  });
+
+  test('a key that repeats in a view is logged once', async () => {
+    await fillFlowTable(server, 'sensor', 4);
+    await server.execute('CREATE VIEW sensors AS TABLE sensor UNION ALL TABLE sensor');
+    const { fetch, said } = opened('sensors');
+    await fetch(undefined, 3);
+    await fetch('2', 3);
+    expect(said).toEqual([expect.stringMatching(/key repeats.*"repeated":"1"/)]);
+  });
+
+  test('a table that is partitioned by time gets a remedy that it can follow', async () => {
+    await fillFlowTable(server, 'today', 3);
+    await server.execute(`CREATE TABLE days (LIKE today) PARTITION BY RANGE (timestamp);
+      ALTER TABLE days ATTACH PARTITION today DEFAULT; CREATE VIEW all_days AS TABLE days`);
+    const { fetch, said } = opened('days');
+    void fetch(undefined, 5);
+    await expect.poll(() => said[0]).toMatch(/not unique by itself.*through a view/);
+    expect((await opened('all_days').fetch(undefined, 5))?.rows).toHaveLength(3);
+  });
+
+  test('a table that is read anew under another URL is logged', async () => {
+    await fillFlowTable(server, 'moved', 3);
+    const folder = logFolder();
+    const warningsOf = async (url: string): Promise<string[]> => {
+      const source = { kind: 'postgres', url, table: 'moved', pollMs: 0 };
+      const reader = await telemetryReader(folder, source);
+      await reader.read(() => 'on');
+      await reader.adapter.close?.();
+      return reader.log.filter((line) => line.startsWith('warn'));
+    };
+    expect([await warningsOf(server.url), await warningsOf(server.url)]).toEqual([[], []]);
+    expect(await warningsOf(server.url.replace('127.0.0.1', 'localhost'))).toEqual([
+      expect.stringMatching(/read from its first row.*127\.0\.0\.1/),
+    ]);
+  });
 
   test('times in seconds are known although the first page has no flow with a duration', async () => {
     await fillFlowTable(server, 'flows', 3);

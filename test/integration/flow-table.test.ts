@@ -219,7 +219,7 @@ describe.skipIf(!hasPostgres)(`a table of flows ${NEEDS_POSTGRES}`, () => {
       ],
       [
         'ALTER TABLE starting RENAME COLUMN id TO number',
-        /the column id of starting is not unique by itself: name a key that is/,
+        /id.* does not exist; a column does not exist: correct its name/,
         'ALTER TABLE starting RENAME COLUMN number TO id',
       ],
     ];
@@ -378,7 +378,7 @@ describe.skipIf(!hasPostgres)(`a table of flows ${NEEDS_POSTGRES}`, () => {
   test.each([
     ['missing', {}, /missing.* does not exist; the table does not exist/],
     ['flows', { key: 'dst_port' }, /dst_port of flows is not unique by itself.*unique index/],
-    ['flows', { key: 'nothing' }, /not unique|a column does not exist/],
+    ['flows', { key: 'nothing' }, /a column does not exist/],
     ['small', {}, /small is not a table of flows: 79 of 79 columns are missing/],
     ['flows', { url: 'postgres://nobody@127.0.0.1:1/x' }, /start the server/],
   ] as const)(

@@ -6,7 +6,7 @@ import { connectionTo, explainFault, type Remedies } from '#native/postgres.ts';
 import type { PostgresConfig } from '../config.ts';
 import { type Columns, columnsOf } from '../flows/columns.ts';
 import type { Reporter } from '../step.ts';
-import { BEGIN_READING, keyQuestion, pageOf, STATEMENT_MS } from './query.ts';
+import { BEGIN_READING, endQuestion, keyQuestion, pageOf, STATEMENT_MS } from './query.ts';
 
 export type Page = {
   /** Texts in the order of the table's columns. */
@@ -47,9 +47,16 @@ const checkKey = async (client: pg.Client, source: PostgresConfig): Promise<void
   const { rows } = await read(client, { text, values: [...values] });
   const { kind, is_unique } = rows[0] as { readonly kind: string; readonly is_unique: boolean };
   if (is_unique || !['r', 'p'].includes(kind)) return;
+  // If there is no such column, the server says so.
+  const none = pageOf(source, undefined, 0);
+  await read(client, { text: none.text, values: [...none.values] });
+  // A unique index of a partitioned table must include the columns by which it is partitioned.
+  const remedy =
+    kind === 'p'
+      ? 'read the table through a view if its values do not repeat'
+      : 'create a unique index on it';
   throw new Error(
-    `the column ${source.key} of ${source.table} is not unique by itself: ` +
-      'name a key that is, or create a unique index on it',
+    `the column ${source.key} of ${source.table} is not unique by itself: name a key that is, or ${remedy}`,
   );
 };
 
@@ -96,12 +103,41 @@ const headerReader = ({ table, key }: PostgresConfig) => {
   };
 };
 
+const ENDS_BELOW =
+  'the table of flows ends below the last key that was read, so new rows up to that key are missed: ' +
+  'advance the sequence of the key, or stop the node and remove position.db to read the whole table again';
+
+const REPEATS = 'a key repeats in the table of flows, so rows may be missed: name a unique key';
+
+/** Warns of keys that make the reader miss rows. The reading goes on, because the other rows are sound. */
+const keyWatcher = (source: PostgresConfig, report: Reporter) => {
+  const { table, key } = source;
+  let hasRepeated = false;
+  let wasBelow = false;
+  return async (client: pg.Client, after: string | undefined, { rows, keyAt }: Page) => {
+    // No index vouches for the key of a view, or of a table that others inherit from.
+    const repeated = rows.find((row, at) => row[keyAt] === rows[at - 1]?.[keyAt])?.[keyAt];
+    if (typeof repeated === 'string' && !hasRepeated) {
+      hasRepeated = true;
+      report.log('warn', REPEATS, { table, key, repeated });
+    }
+    if (rows.length > 0 || after === undefined) return;
+    // A table that was emptied or restored gives the same empty pages as one that is idle.
+    const { text, values } = endQuestion(source, after);
+    const [end] = (await read(client, { text, values: [...values] })).rows;
+    const isBelow = end?.is_below === true;
+    if (isBelow && !wasBelow) report.log('warn', ENDS_BELOW, { table, key, after, last: end.last });
+    wasBelow = isBelow;
+  };
+};
+
 export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
   const aborted = new AbortController();
   let open: pg.Client | undefined;
   let failures = 0;
   let said = '';
   const headerOf = headerReader(source);
+  const watchKeys = keyWatcher(source, report);
 
   const drop = (client: pg.Client | undefined): void => {
     if (open === client) open = undefined;
@@ -121,14 +157,21 @@ export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
   };
   const page = async (after: string | undefined, rowsMax: number): Promise<Page> => {
     open ??= await connect(source, drop);
+    const client = open;
     aborted.signal.throwIfAborted();
     const { text, values } = pageOf(source, after, rowsMax);
-    const result = await read(open, { text, values: [...values], rowMode: 'array', types: TEXTS });
-    const header = headerOf(result.fields);
+    const result = await read(client, {
+      text,
+      values: [...values],
+      rowMode: 'array',
+      types: TEXTS,
+    });
+    const found = { ...headerOf(result.fields), rows: result.rows as Page['rows'] };
+    await watchKeys(client, after, found);
     if (failures > 0) report.log('info', 'the table of flows is read again', { failures });
     failures = 0;
     said = '';
-    return { ...header, rows: result.rows as Page['rows'] };
+    return found;
   };
   return {
     fetch: async (after, rowsMax) => {

@@ -27,6 +27,16 @@ export const pageOf = (
     : { text: `${head} WHERE ${by} > $1 ${tail} $2`, values: [after, rowsMax] };
 };
 
+/** Selects the highest key as `last`, and whether it is below `after` as `is_below`. An empty table gives no row. */
+export const endQuestion = ({ table, key }: TablePlace, after: string): Question => {
+  const by = quoted(key);
+  return {
+    text: `SELECT t.${by}::TEXT AS last, t.${by} < $1 AS is_below FROM ${quoted(table)} t
+      WHERE t.${by} IS NOT NULL ORDER BY t.${by} DESC LIMIT 1`,
+    values: [after],
+  };
+};
+
 /**
  * Asks whether the key is unique by itself: a valid unique index has it as its only key column. Columns that the index only
  * includes do not count. The answer is one row: `kind` ('r' is a table, 'p' a partitioned one, others have no index of their

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openDatabase } from '#actors/persistence/database.ts';
 import { FencedError, renewLease } from '#actors/persistence/lease.ts';
 import { rebuild } from '#actors/persistence/rebuild.ts';
-import { BEGIN_READING, keyQuestion, pageOf } from '#actors/telemetry/table/query.ts';
+import { BEGIN_READING, endQuestion, keyQuestion, pageOf } from '#actors/telemetry/table/query.ts';
 import { CHAIN_FILE } from '#native/chain-file.ts';
 import { keys } from '#test/kit/chain/chain-genesis.ts';
 import type { CommittedChain } from '#test/kit/chain/committed-chain.ts';
@@ -79,7 +79,11 @@ test("CockroachDB's own parser takes every statement that persistence sends", as
 test('it takes what telemetry asks a table of flows', () => {
   const place = { table: 'lab.flows', key: 'id' };
   const asked = [pageOf(place, undefined, 9), pageOf(place, '7', 9), keyQuestion(place)];
-  const statements = [...BEGIN_READING, ...asked.map(({ text }) => text)];
+  const statements = [
+    ...BEGIN_READING,
+    ...asked.map(({ text }) => text),
+    endQuestion(place, '7').text,
+  ];
   expect(verdictsOn(statements)).toEqual(statements.map(() => 'takes'));
 });
 
