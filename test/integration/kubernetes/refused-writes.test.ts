@@ -5,7 +5,7 @@ import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
 import type { Asked } from '#test/kit/kubernetes/server.ts';
 import { bring, entryOf, manyHosts } from '../firewall/backends.ts';
-import { codes, type Setting, setting } from './setting.ts';
+import { codes, type Setting, setting, stranger } from './setting.ts';
 
 const [ENDED, KEPT, REFUSED, LATER] = ['203.0.113.7', '2001:db8::8', '192.0.2.9', '198.51.100.9'];
 const now = (): number => Date.now();
@@ -174,4 +174,34 @@ test('a namespace that is not there is named', async () => {
   const probed = await other.probe();
   expect(probed).toMatchObject({ ok: false, error: { code: 'rejected' } });
   expect(JSON.stringify(probed)).toMatch(/namespace nowhere is not there.*kubernetes\.namespaces/);
+});
+
+describe('while one namespace cannot be read', () => {
+  beforeEach(() => {
+    // The policies of plugins are granted for the whole cluster.
+    world.api.may = ({ namespace, resource }) =>
+      namespace !== 'shop' || resource.startsWith('crd.');
+  });
+
+  test("ours gives way to somebody else's NetworkPolicy in another, in that direction only", async () => {
+    const outward = entryOf({ target: { ips: [LATER], direction: 'egress' } });
+    await bring(world.backend(), kept, outward);
+    await backend.change([outward], [], now());
+    const closed = stranger({ podSelector: {}, policyTypes: ['Ingress'] });
+    world.api.policies.put('web', 'default-deny', closed, 'kubectl');
+    await reconcile(backend, [ended, kept, outward], now);
+    expect(denied()).toEqual([ENDED, KEPT, REFUSED, LATER]);
+    expect(world.reaches(LATER, { direction: 'out' })).toBe(false);
+  });
+
+  test('ours gives way to a policy in the format of the plugin', async () => {
+    let atMs = now();
+    const watching = world.backend({ namespaces: ['shop', 'web'], now: () => atMs });
+    await watching.restore([kept], atMs);
+    expect(denied()).toEqual([KEPT]);
+    world.api.cluster.others = { 'crd.projectcalico.org/globalnetworkpolicies': 1 };
+    atMs += 30_000;
+    await reconcile(watching, [kept], () => atMs);
+    expect(denied()).toEqual([]);
+  });
 });

@@ -20,8 +20,9 @@ import { type PolicyApi, policyApi } from './api.ts';
 import { type Connection, type ConnectionOptions, connect } from './connection.ts';
 import { isOutage, isRefusal } from './faults.ts';
 import { type Ground, surveyGround } from './ground.ts';
-import { type Body, blocksIn, openBody, type Site } from './objects.ts';
+import { type Body, blocksIn, type Group, openBody, type Site } from './objects.ts';
 import { type Wish, wishOf } from './refusals.ts';
+import { rivalOf } from './rivals.ts';
 import { beside, beyond, bodiesFor, groupsFor, idsAbout, type Refused } from './wanted.ts';
 import {
   compareAll,
@@ -172,6 +173,11 @@ const write = async (held: Held, findings: Findings): Promise<Result<void, Fault
   );
 };
 
+/** Whether our objects of a group could open what others have closed. They must go even if no policy can be judged. */
+const mustYield = ({ ground: known, options }: Held, view: View, group: Group): boolean =>
+  known?.seen.objection !== undefined ||
+  rivalOf(view.others.get(group.namespace) ?? [], options.podLabels, group.direction) !== undefined;
+
 /**
  * Takes out what is not wanted any more, and adds nothing. A namespace that refuses does not keep policies in force in the others.
  * Returns the ids of the policies that are not written in full.
@@ -188,7 +194,8 @@ const prune = async (held: Held): Promise<Result<ReadonlySet<string>, Fault>> =>
       settle(link.value.api, options, [namespace], (view) => {
         for (const id of unwritten(wishes, view.own.get(namespace) ?? [], namespace))
           lacking.add(id);
-        return wantedIn(held, view, all, isInPlace);
+        const wanted = wantedIn(held, view, all, isInPlace);
+        return (group) => (mustYield(held, view, group) ? [] : wanted(group));
       });
     let pruned = await attempt(false);
     // Fewer exceptions may be spread over other objects than before, and a full quota lets none be created.
