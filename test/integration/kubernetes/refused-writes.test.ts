@@ -5,7 +5,7 @@ import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
 import type { Asked } from '#test/kit/kubernetes/server.ts';
 import { bring, entryOf, manyHosts } from '../firewall/backends.ts';
-import { codes, type Setting, setting, stranger } from './setting.ts';
+import { codes, reasonOf, type Setting, setting, stranger } from './setting.ts';
 
 const [ENDED, KEPT, REFUSED, LATER] = ['203.0.113.7', '2001:db8::8', '192.0.2.9', '198.51.100.9'];
 const now = (): number => Date.now();
@@ -165,7 +165,8 @@ test('a comparison that cannot read one namespace ends a failed policy in the ot
 test('the brake clears the other namespaces when one of them may no longer be read', async () => {
   // The RoleBinding of a namespace is deleted with the namespace.
   world.api.may = ({ namespace }) => namespace !== 'shop';
-  expect(await backend.clear()).toMatchObject({ ok: false, error: { code: 'no-permission' } });
+  const reason = expect.stringMatching(/grant it.*namespace has been deleted/);
+  expect(await backend.clear()).toMatchObject({ error: { code: 'no-permission', reason } });
   expect(denied()).toEqual([]);
 });
 
@@ -205,3 +206,38 @@ describe('while one namespace cannot be read', () => {
     expect(denied()).toEqual([]);
   });
 });
+
+const QUOTA = 'count/networkpolicies.networking.k8s.io';
+const OVER_QUOTA = `exceeded quota: objects, requested: ${QUOTA}=1, used: ${QUOTA}=1, limited: ${QUOTA}=1`;
+
+/** Refuses every write in the words of Kubernetes 1.34. */
+const forbidding = (status: number, cause: string): void => {
+  world.api.before = ({ verb, name }) => {
+    const start =
+      status === 500
+        ? 'Internal error occurred'
+        : `networkpolicies.networking.k8s.io "${name}" is forbidden`;
+    return verb === 'patch' ? { status, message: `${start}: ${cause}` } : undefined;
+  };
+};
+
+test.each([
+  [403, OVER_QUOTA],
+  [403, 'unable to create new content in namespace shop because it is being terminated'],
+  [
+    422,
+    "ValidatingAdmissionPolicy 'require-team-label' with binding 'require-team-label' denied request: the label team is missing",
+  ],
+  [
+    500,
+    'failed calling webhook "validate.example.org": failed to call webhook: Post "https://policies.example.org:443/validate?timeout=10s": connection refused',
+  ],
+])(
+  'a refusal ends with its cause, and has no advice for another one: %i %s',
+  async (status, cause) => {
+    forbidding(status, cause);
+    const [outcome] = await backend.change([blocked(LATER)], [], now());
+    expect(reasonOf(outcome).slice(-cause.length)).toBe(cause);
+    expect(reasonOf(outcome)).not.toContain('is forbidden');
+  },
+);

@@ -14,7 +14,8 @@ export type ApiFault = Fault & {
   readonly isBroken: boolean;
 };
 
-const REASON_CHARS_MAX = 240;
+/** The API server puts the cause at the end of its message, after the names of the object and of the rule that refuses it. */
+const REASON_CHARS_MAX = 600;
 const MS_PER_S = 1000;
 const BACKOFF_MS = 100;
 
@@ -81,13 +82,28 @@ export const isOutage = (fault: Fault | ApiFault): boolean =>
 const ADVICE: { readonly [code in FaultCode]?: string } = {
   'bad-certificate': 'set certificate-authority of its cluster in the kubeconfig',
   'not-authenticated': 'renew the token or the certificate of the user in the kubeconfig',
-  'no-permission': 'grant it (config/deploy/network-policies/access.yaml)',
   unreachable: 'see that it runs, and that kubernetes.kubeconfig and kubernetes.context name it',
 };
 
-const advised = (code: FaultCode, text: string, advice = ADVICE[code]): Fault => {
+const GRANT = 'grant it (config/deploy/network-policies/access.yaml)';
+
+/** A quota and a namespace that is being deleted answer 403 too, and a server that answers 500 is running. */
+const adviceFor = (status: number, code: FaultCode, message: string): string => {
+  if (status === 500) return '';
+  if (status !== 403) return ADVICE[code] ?? '';
+  if (!/ cannot \w+ (?:resource|path) "/.test(message)) return '';
+  // A namespace takes its RoleBinding with it, so the agent is never told that it is gone.
+  return message.includes(' in the namespace "')
+    ? `${GRANT}, or if the namespace has been deleted, take it out of kubernetes.namespaces`
+    : GRANT;
+};
+
+/** The start of a refusal repeats what the call names, and would push the cause out of an acknowledgement. */
+const REPEATED = /^\S+(?: "[^"]*")? is forbidden: /;
+
+const advised = (code: FaultCode, text: string, advice = ADVICE[code] ?? ''): Fault => {
   const line = text.replace(/\s+/g, ' ').trim().slice(0, REASON_CHARS_MAX);
-  return { code, reason: advice === undefined ? line : `${line}; ${advice}` };
+  return { code, reason: advice === '' ? line : `${line}; ${advice}` };
 };
 
 export type Answer = {
@@ -100,12 +116,12 @@ export type Answer = {
 export const answerFault = (what: string, { status, body, headers }: Answer): ApiFault => {
   const { message, details } = statusOf(body);
   const code = MEANINGS[status] ?? (status >= 500 ? 'unreachable' : 'rejected');
-  const text = `the API server answers ${status} to ${what}${message === '' ? '' : `: ${message}`}`;
+  const text = `the API server answers ${status} to ${what}${message === '' ? '' : `: ${message.replace(REPEATED, '')}`}`;
   const afterS = Number(headers['retry-after'] ?? details.retryAfterSeconds);
   const mayRetry = status === 429 || status >= 500;
   const waitMs = Number.isFinite(afterS) ? Math.max(0, afterS) * MS_PER_S : BACKOFF_MS;
   return {
-    ...advised(code, text),
+    ...advised(code, text, adviceFor(status, code, message)),
     status,
     retryMs: mayRetry ? waitMs : undefined,
     isOwned: details.causes.some(({ reason }) => reason === 'FieldManagerConflict'),
