@@ -241,3 +241,10 @@ test.each([
     expect(reasonOf(outcome)).not.toContain('is forbidden');
   },
 );
+
+test('an agent starts under a full quota, but not without the permission to delete', async () => {
+  forbidding(403, OVER_QUOTA);
+  expect(await agent().probe()).toEqual({ ok: true, value: undefined });
+  world.api.may = ({ verb }) => verb !== 'delete';
+  expect(await agent().probe()).toMatchObject({ error: { code: 'no-permission' } });
+});

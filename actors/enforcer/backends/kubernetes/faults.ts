@@ -74,6 +74,10 @@ const REFUSALS: ReadonlySet<FaultCode> = new Set(['rejected', 'no-permission', '
 export const isRefusal = (fault: Fault | ApiFault): boolean =>
   REFUSALS.has(fault.code) || ('status' in fault && fault.status === 500);
 
+/** Whether a ResourceQuota has no room. The server checks that after the permissions. */
+export const isOverQuota = ({ status, reason }: ApiFault): boolean =>
+  status === 403 && reason.includes(': exceeded quota: ');
+
 /** Whether the server is silent or out of reach, so that a call about another namespace would fail too, and take as long. */
 export const isOutage = (fault: Fault | ApiFault): boolean =>
   fault.code === 'timed-out' ||
