@@ -248,3 +248,12 @@ test('an agent starts under a full quota, but not without the permission to dele
   world.api.may = ({ verb }) => verb !== 'delete';
   expect(await agent().probe()).toMatchObject({ error: { code: 'no-permission' } });
 });
+
+test('a comparison reports that it may not delete the last object, although no policy is left to fail', async () => {
+  world.api.may = ({ verb }) => verb !== 'delete';
+  await backend.change([], [ended.id, kept.id], now());
+  expect((await reconcile(backend, [], now)).fault).toMatchObject({ code: 'no-permission' });
+  world.api.may = () => true;
+  expect((await reconcile(backend, [], now)).fault).toBeUndefined();
+  expect(denied()).toEqual([]);
+});

@@ -61,6 +61,8 @@ type Held = {
   ground: { readonly seen: Ground; readonly atMs: number } | undefined;
   /** Whether a write has succeeded, which removes the objects of an earlier configuration. */
   hasWritten: boolean;
+  /** Why the last write could not even take out what has ended. */
+  writeFault: Fault | undefined;
   /** Where and when objects with this agent's name, but for other pods, were last seen after that. */
   namesake: { readonly namespace: string; readonly atMs: number } | undefined;
 };
@@ -258,7 +260,9 @@ const bring = async (
     owed.add(entry.id);
     return failed(entry, written.error);
   });
-  return [...outcomes, ...takenOut(ended, pruned?.ok ? ok(undefined) : written)];
+  const removed = pruned?.ok ? ok(undefined) : written;
+  held.writeFault = removed.ok ? undefined : removed.error;
+  return [...outcomes, ...takenOut(ended, removed)];
 };
 
 const census = async (held: Held, atMs: number): Promise<Result<Inspection, Fault>> => {
@@ -341,6 +345,7 @@ export const kubernetesBackend = (options: KubernetesOptions): Backend => {
     link: undefined,
     ground: undefined,
     hasWritten: false,
+    writeFault: undefined,
     namesake: undefined,
   };
   return {
@@ -351,6 +356,7 @@ export const kubernetesBackend = (options: KubernetesOptions): Backend => {
       return bring(held, entries, [], atMs);
     },
     change: (entries, gone, atMs) => bring(held, entries, gone, atMs),
+    writeFault: () => held.writeFault,
     inspect: (atMs) => inspect(held, atMs),
     limitations: () => limitations(held),
     clear: () => clear(held),
