@@ -257,3 +257,27 @@ test('a comparison reports that it may not delete the last object, although no p
   expect((await reconcile(backend, [], now)).fault).toBeUndefined();
   expect(denied()).toEqual([]);
 });
+
+/** Changes the text of each write before it is stored, as a mutating admission policy does. */
+const mutating = (from: string, to: string): void => {
+  world.api.before = (asked) => {
+    Object.assign(asked, { body: asked.body.replace(from, to) });
+    return undefined;
+  };
+};
+
+test('an object that the server would change is not written', async () => {
+  await backend.clear();
+  mutating('{"ipBlock":{"cidr":"::/0"}}', '{"ipBlock":{"cidr":"fd00::/8"}}');
+  const [outcome] = await backend.change([blocked(LATER)], [], now());
+  expect(denied()).toEqual([]);
+  expect(outcome).toMatchObject({ code: 'rejected' });
+  expect(reasonOf(outcome)).toMatch(/would change NetworkPolicy shop\/cybermesh-.*mutating/);
+});
+
+test('the brake removes several objects although the server changes the one that opens the pods', async () => {
+  await bring(backend, ...heavy(...hostsOf('100.64.0', 11)));
+  mutating('"ingress":[{}]', '"ingress":[{},{"ports":[{"port":53}]}]');
+  expect(await backend.clear()).toEqual({ ok: true, value: undefined });
+  expect(world.names()).toEqual([]);
+});

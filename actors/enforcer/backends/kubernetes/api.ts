@@ -145,15 +145,15 @@ export const policyApi = (connection: Connection, owner: string) => {
     list: (namespace: string) => list(connection, namespace),
     /**
      * Applies an object. Fields that another manager owns are taken over by force only if `over` is given, and only while the object
-     * still has the uid and resource version of `over`.
+     * still has the uid and resource version of `over`. Returns the specification as the server stores it.
      */
-    apply: async (wanted: Body, { dryRun, over }: Writing): Promise<Result<void, ApiFault>> => {
+    apply: async (wanted: Body, { dryRun, over }: Writing): Promise<Result<Spec, ApiFault>> => {
       const body = replacing(wanted, over);
       const done = await patch(body, dryRun, undefined);
-      if (done.ok) return ok(undefined);
+      if (done.ok) return ok(specOf(done.value));
       if (!done.error.isOwned || over === undefined) return done;
       const forced = await patch(body, dryRun, over);
-      return forced.ok ? ok(undefined) : forced;
+      return forced.ok ? ok(specOf(forced.value)) : forced;
     },
     /**
      * Deletes an object. With a `uid` it deletes that object and no other of the same name. An object that is not there

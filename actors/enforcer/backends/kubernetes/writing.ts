@@ -2,6 +2,7 @@
  * Makes the objects in the API equal to the wanted ones: it reads them, writes those that differ, and repeats this
  * until none does.
  */
+import { canonicalJson } from '#proto/json.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backend.ts';
 import type { PolicyApi } from './api.ts';
@@ -15,6 +16,7 @@ import {
   labelsOf,
   openBody,
   type Site,
+  type Spec,
 } from './objects.ts';
 import { groupsOf, holds, isAsAsked, type Seen, type Step, stepsOf } from './steps.ts';
 import { groupsFor, type Others } from './wanted.ts';
@@ -108,18 +110,36 @@ const formerOpening = (
   return { ...open, metadata, spec: { ...open.spec, podSelector } };
 };
 
-/** Runs all steps as a dry run first, so that nothing is written unless the server accepts every step. */
+/**
+ * An object that admission has changed may shut out anybody. One that is deleted in the same write is not checked, so that nothing keeps
+ * the agent from removing its objects.
+ */
+const alteration = (body: Body, stored: Spec, steps: readonly Step[]): Fault | undefined => {
+  const { name, namespace } = body.metadata;
+  if (steps.some((step) => step.kind === 'delete' && step.seen.name === name)) return undefined;
+  if (canonicalJson(stored) === canonicalJson(body.spec)) return undefined;
+  const reason = `the API server would change NetworkPolicy ${namespace}/${name}: exempt objects with the label app.kubernetes.io/managed-by=cybermesh from mutating webhooks and admission policies`;
+  return { code: 'rejected', reason };
+};
+
+/** Runs all steps as a dry run first, so that nothing is written unless the server accepts every step as it is. */
 const carryOut = async (
   api: PolicyApi,
   groups: readonly (readonly Step[])[],
 ): Promise<Result<void, Fault>> => {
   for (const dryRun of [true, false]) {
-    for (const step of groups.flat()) {
-      const done =
-        step.kind === 'apply'
-          ? await api.apply(step.body, { dryRun, over: step.over })
-          : await api.remove(step.seen, dryRun);
-      if (!done.ok) return done;
+    for (const steps of groups) {
+      for (const step of steps) {
+        if (step.kind === 'delete') {
+          const removed = await api.remove(step.seen, dryRun);
+          if (!removed.ok) return removed;
+          continue;
+        }
+        const stored = await api.apply(step.body, { dryRun, over: step.over });
+        if (!stored.ok) return stored;
+        const fault = dryRun ? alteration(step.body, stored.value, steps) : undefined;
+        if (fault !== undefined) return err(fault);
+      }
     }
   }
   return ok(undefined);
