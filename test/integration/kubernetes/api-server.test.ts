@@ -114,6 +114,16 @@ describe.skipIf(!hasControlPlane)(`on a real API server ${NEEDS_CONTROL_PLANE}`,
     plane.kubectl(['replace', '--force', '-f', '-'], copy);
   };
 
+  test('a finalizer that keeps an object from being deleted is named', async () => {
+    await bring(backend, blocking(ATTACKER));
+    const [{ metadata }] = policies();
+    patched({ metadata: { finalizers: ['example.org/backup'] } })(metadata.name);
+    const cleared = await backend.clear();
+    patched({ metadata: { finalizers: null } })(metadata.name);
+    const reason = expect.stringMatching(`web/${metadata.name}.*finalizer example.org/backup`);
+    expect(cleared).toMatchObject({ error: { reason } });
+  });
+
   test.each([
     ['opened', patched({ spec: { ingress: [{}] } })],
     ['stripped of its labels', patched({ metadata: { labels: null } })],

@@ -81,6 +81,7 @@ const seenOf = (policy: V1NetworkPolicy): Seen => {
     annotations: metadata?.annotations ?? {},
     spec: specOf(policy),
     managers: (metadata?.managedFields ?? []).flatMap(({ manager }) => manager ?? []),
+    finalizers: metadata?.finalizers ?? [],
   };
 };
 

@@ -16,6 +16,8 @@ export type Seen = {
   readonly spec: Spec;
   /** The field managers that own fields of the object. */
   readonly managers: readonly string[];
+  /** A deleted object stays in force until its finalizers have been removed. */
+  readonly finalizers: readonly string[];
 };
 
 export type Step =

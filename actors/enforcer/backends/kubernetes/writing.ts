@@ -160,6 +160,17 @@ const takenName = ({ others }: View, wanted: Wanted): Fault | undefined => {
   return undefined;
 };
 
+/** Returns a fault if one of the steps deletes an object that a finalizer keeps. */
+const lingering = (steps: readonly Step[]): Fault | undefined => {
+  for (const step of steps) {
+    if (step.kind !== 'delete' || step.seen.finalizers.length === 0) continue;
+    const { namespace, name, finalizers } = step.seen;
+    const reason = `NetworkPolicy ${namespace}/${name} is deleted, but stays in force until the finalizer ${finalizers.join(', ')} is removed from it`;
+    return { code: 'not-verified', reason };
+  }
+  return undefined;
+};
+
 /** The desired objects are computed again after each read, because foreign policies may have appeared in the meantime. */
 export const settle = async (
   api: PolicyApi,
@@ -168,6 +179,7 @@ export const settle = async (
   wantedIn: (view: View) => Wanted,
 ): Promise<Result<void, Fault>> => {
   let last: Fault | undefined;
+  let kept: Fault | undefined;
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const view = await readAll(api, site, namespaces);
     if (!view.ok) return view;
@@ -179,7 +191,9 @@ export const settle = async (
     const done = await carryOut(api, steps);
     last = done.ok ? undefined : done.error;
     if (last !== undefined && last.code !== 'conflict') return err(last);
+    kept = done.ok ? lingering(steps.flat()) : undefined;
   }
+  if (kept !== undefined) return err(kept);
   const reason = `somebody changes our NetworkPolicies as fast as they are written (${ROUNDS_MAX} times): ${last?.reason ?? 'they read back other than written'}`;
   return err({ code: last?.code ?? 'not-verified', reason });
 };

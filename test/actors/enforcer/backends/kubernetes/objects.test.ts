@@ -86,6 +86,7 @@ const seenOf = ({ metadata, spec }: Body): Seen => ({
   resourceVersion: '1',
   spec,
   managers: [],
+  finalizers: [],
 });
 
 test('after each single write what is open before and after stays open, and what is denied stays denied', () => {
