@@ -22,6 +22,9 @@ export const FIRST = {
 /** Sent in the page's Server-Timing header, which its script can read, if the visitor may read without a further login. */
 export const KNOWN = 'known';
 
+/** The detail of a conflict after which the request is to be repeated with the same key. */
+export const IN_PROGRESS = 'the first request with this Idempotency-Key is still in progress';
+
 export type OperationName = keyof Operations;
 type PathOf<O extends OperationName> = O extends `${string} ${infer P}` ? P : never;
 type Taken<O extends OperationName, Part extends 'params' | 'query'> =

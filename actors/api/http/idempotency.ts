@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { markRepeat } from '../audit/calls.ts';
+import { IN_PROGRESS } from '../client.ts';
 import { ProblemError } from './conventions.ts';
 import { READING } from './methods.ts';
 
@@ -62,12 +63,7 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
     if (first.asked !== asked) {
       throw new ProblemError('conflict', 'this Idempotency-Key was used for another request');
     }
-    if (first.answer === undefined) {
-      throw new ProblemError(
-        'conflict',
-        'the first request with this Idempotency-Key is still in progress',
-      );
-    }
+    if (first.answer === undefined) throw new ProblemError('conflict', IN_PROGRESS);
     markRepeat(request, first.requestId);
     const { status, type, text } = first.answer;
     reply.code(status).header('content-type', type).send(text);

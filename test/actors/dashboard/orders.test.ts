@@ -1,6 +1,7 @@
 /** What an operator does on the page is neither done twice nor lost when its answer goes astray. */
 import type { Page, Route } from 'playwright-core';
 import { expect, test } from 'vitest';
+import { IN_PROGRESS } from '#actors/api/client.ts';
 import { PATIENCE_MS, visit, WITH_BROWSER } from './visit.ts';
 
 const { host, newPage } = visit(3);
@@ -46,11 +47,50 @@ test(
     };
     await give('192.0.2.1', REFUSED);
     await give('192.0.2.1', { status: 504 });
-    await give('192.0.2.1', { status: 409, json: { detail: 'still in progress' } });
+    await give('192.0.2.1', { status: 409, json: { detail: IN_PROGRESS } });
+    await give('192.0.2.1', { status: 429 });
+    await give('192.0.2.1', { status: 409, json: { detail: 'the validators have refused it' } });
     await give('192.0.2.1', { status: 502 });
     await give('192.0.2.2', { status: 502 });
-    expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 1, 1, 4]);
+    expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 1, 1, 1, 5, 6]);
     await page.getByRole('alert').getByText('may have been carried out').waitFor();
+  },
+);
+
+test(
+  'a dialog that has turned into the opposite order does not send the key of the first (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await asOperator();
+    const paths = {
+      '/runtime/actors/{path}/suspend': { post: {} },
+      '/runtime/actors/{path}/resume': { post: {} },
+    };
+    const one = { name: 'one', path: 'one', kind: 'actor', state: 'running' };
+    const figures = { thread: 0, restarts: 0, messages: 0, depth: 0, threadMemoryBytes: 1 };
+    const keys: (string | undefined)[] = [];
+    await page.route('**/session', (route) => route.fulfill({ json: { ...ANN, role: 'admin' } }));
+    await page.route('**/openapi.json', (route) => route.fulfill({ json: { paths } }));
+    await page.route('**/runtime/tree', (route) => route.fulfill({ json: { children: [one] } }));
+    await page.route('**/runtime/actors', (route) => {
+      const actors = [
+        { ...one, ...figures, suspended: keys.length > 0, handledMs: { p50: 1, p99: 1 } },
+      ];
+      return route.fulfill({ json: { atMs: 1, actors, threads: [], residentBytes: 1 } });
+    });
+    await page.route('**/runtime/actors/one/*', (route) => {
+      keys.push(route.request().headers()['idempotency-key']);
+      return route.abort();
+    });
+    await page.goto(`${host().url}/actors`);
+    await page.getByRole('button', { name: 'Suspend' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByRole('button', { name: 'Suspend' }).click();
+    await dialog.getByRole('alert').waitFor();
+    await page.clock.runFor(5000);
+    await dialog.getByRole('button', { name: 'Resume' }).click();
+    await expect.poll(() => keys.length).toBe(2);
+    expect(keys[1]).not.toBe(keys[0]);
   },
 );
 

@@ -1,5 +1,6 @@
 /** An action that an operator can take. It describes its effect, asks for a reason, and shows the outcome. */
 import { type FormEvent, type ReactNode, useRef, useState } from 'react';
+import { IN_PROGRESS } from '#actors/api/client.ts';
 import { ask, Refusal } from '../node/api.ts';
 import { client } from '../node/queries.ts';
 import { type Role, useMayOrder } from '../node/session.ts';
@@ -32,7 +33,7 @@ type Asking = Props & {
   readonly onLate: (said: string) => void;
 };
 
-/** `typed` holds the values of the form. The body can differ for the same values, since it may count from the present. */
+/** `typed` holds the path and the values of the form. The body can differ for the same values, since it may count from the present. */
 type Attempt = { readonly typed: string; readonly key: string; readonly body: object };
 
 /** `randomUUID` is missing on a page that a proxy serves without TLS. */
@@ -41,6 +42,12 @@ const newKey = (): string => crypto.getRandomValues(new Uint32Array(4)).join('-'
 /** Whether the failure is not the node's own answer, which may have been lost on its way. */
 const isUnanswered = (fault: unknown): boolean =>
   !(fault instanceof Refusal) || [0, 502, 504].includes(fault.status);
+
+/** Whether the order itself was refused. The node would answer its key with the same refusal even after the cause has gone. */
+const isRejected = (fault: unknown): boolean =>
+  fault instanceof Refusal &&
+  [400, 404, 409].includes(fault.status) &&
+  fault.message !== IN_PROGRESS;
 
 const Question = ({ label, says, path, hasReason = true, onEnd, onLate, ...rest }: Asking) => {
   const { method = 'POST', body, fields, bodyOf } = rest;
@@ -54,7 +61,7 @@ const Question = ({ label, says, path, hasReason = true, onEnd, onLate, ...rest 
     const reason = String(form.get('reason') ?? '').trim();
     const whole = { ...body, ...bodyOf?.(form), ...(hasReason && { reason }) };
     const isEmpty = body === undefined && bodyOf === undefined && !hasReason;
-    const typed = JSON.stringify([...form]);
+    const typed = JSON.stringify([path, ...form]);
     const last = unanswered.current;
     const attempt = last?.typed === typed ? last : { typed, key: newKey(), body: whole };
     setBusy(true);
@@ -68,7 +75,7 @@ const Question = ({ label, says, path, hasReason = true, onEnd, onLate, ...rest 
       if (isUnanswered(refusal)) {
         unanswered.current = attempt;
         message += ' The order may have been carried out anyway.';
-      }
+      } else if (attempt === last && isRejected(refusal)) unanswered.current = undefined;
       (element.isConnected ? setFault : onLate)(message);
       setBusy(false);
     }
