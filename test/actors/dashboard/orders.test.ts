@@ -95,6 +95,22 @@ test(
 );
 
 test(
+  'a dialog that ends gives the focus back to its button (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await asOperator();
+    const focused = () => page.locator(':focus').allTextContents();
+    await openForm(page);
+    await page.getByRole('button', { name: 'Leave it' }).click();
+    expect(await focused()).toEqual(['Block an address']);
+    await openForm(page);
+    await (await block(page, '192.0.2.1')).fulfill({ json: { ok: true } });
+    await page.getByRole('status').getByText('Done.').waitFor();
+    expect(await focused()).toEqual(['Block an address']);
+  },
+);
+
+test(
   'an order that is refused after its dialog was closed says so (needs chromium)',
   WITH_BROWSER,
   async () => {

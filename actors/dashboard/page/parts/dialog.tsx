@@ -1,12 +1,17 @@
 /** A modal dialog. The browser keeps the focus in it, and Escape closes it. */
-import { type ReactNode, useEffect, useId, useRef } from 'react';
+import { type ReactNode, useId, useLayoutEffect, useRef } from 'react';
 
 type Props = { readonly title: string; readonly onClose: () => void; readonly children: ReactNode };
 
 export const Dialog = ({ title, onClose, children }: Props) => {
   const place = useRef<HTMLDialogElement>(null);
   const id = useId();
-  useEffect(() => place.current?.showModal(), []);
+  useLayoutEffect(() => {
+    const dialog = place.current!;
+    dialog.showModal();
+    // The browser gives the focus back only if the dialog is closed before it is removed.
+    return () => dialog.close();
+  }, []);
   return (
     <dialog ref={place} aria-labelledby={id} onClose={onClose}>
       <h2 id={id}>{title}</h2>
