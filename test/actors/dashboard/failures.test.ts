@@ -177,3 +177,17 @@ test(
     await expectSoon(page, 'Log in to see this node.');
   },
 );
+
+test(
+  'a view that was first opened while the node was away is loaded when it returns (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    const start = await loseNode(page);
+    await page.route('**/assets/incidents-*', (route) => route.abort(), { times: 1 });
+    await page.getByRole('link', { name: 'Incidents' }).click();
+    await passUntil(page, 'This page could not be shown.');
+    start();
+    await expectSoon(page, 'Lasted');
+  },
+);

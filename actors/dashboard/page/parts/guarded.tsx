@@ -2,19 +2,30 @@
  * An error boundary, so that navigation still works when a page throws. The usual cause is that its code could not be loaded while
  * the node was down.
  */
-import { Component, type ReactNode } from 'react';
+import { Component, type ReactNode, useEffect, useRef } from 'react';
+import { useLive } from '../node/live.ts';
 import { Blank } from './states.tsx';
 
 const loadAgain = (): void => window.location.reload();
 
-const Fallen = ({ fault }: { fault: Error }) => (
-  <>
-    <Blank title="This page could not be shown.">{fault.message}</Blank>
-    <button type="button" onClick={loadAgain}>
-      Load it again
-    </button>
-  </>
-);
+const Fallen = ({ fault }: { fault: Error }) => {
+  const { isConnected, heardMs } = useLive();
+  const isLost = !isConnected && heardMs > 0;
+  const wasLost = useRef(false);
+  useEffect(() => {
+    // A browser does not ask again for a module that has failed, until the page is reloaded.
+    if (wasLost.current && !isLost) loadAgain();
+    wasLost.current = isLost;
+  }, [isLost]);
+  return (
+    <>
+      <Blank title="This page could not be shown.">{fault.message}</Blank>
+      <button type="button" onClick={loadAgain}>
+        Load it again
+      </button>
+    </>
+  );
+};
 
 type Caught = { readonly fault: Error | undefined };
 
