@@ -191,3 +191,11 @@ test(
     await expectSoon(page, 'Lasted');
   },
 );
+
+test('the start page fits a window of 320 pixels (needs chromium)', WITH_BROWSER, async () => {
+  const page = await newPage();
+  await page.setViewportSize({ width: 320, height: 600 });
+  await page.goto(host().url);
+  await page.getByRole('region', { name: 'Latest incidents' }).getByRole('table').waitFor();
+  expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(320);
+});

@@ -30,7 +30,7 @@ const Said = ({ parts }: { parts: readonly Part[] }) => (
 );
 
 const Incidents = ({ attacks }: { attacks: readonly Attack[] }) => (
-  <section className="card" aria-labelledby="latest">
+  <section className="card wide" aria-labelledby="latest">
     <div className="top">
       <h2 id="latest">Latest incidents</h2>
       <Link href="/incidents">All of them</Link>
