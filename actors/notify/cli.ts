@@ -28,7 +28,7 @@ const testNotice = (node: string): Notice => ({
 
 type Result = Attempt & { readonly channel: string };
 
-const tryAll = async (topology: TopologyView): Promise<readonly Result[]> => {
+const tryAll = async (io: CliIo, topology: TopologyView): Promise<readonly Result[]> => {
   const { name: node } = topology.node;
   const results: Result[] = [];
   for (const actor of actorsOf(topology, 'notify')) {
@@ -36,6 +36,8 @@ const tryAll = async (topology: TopologyView): Promise<readonly Result[]> => {
     for (const [channel, send] of channels) {
       const { outcome, detail } = await send(testNotice(node), new AbortController().signal);
       results.push({ channel, outcome, detail });
+      // The next channel may be a mail server that takes minutes to confirm.
+      if (!io.json) io.out(`${channel.padEnd(8)} ${outcome.padEnd(9)} ${detail}`);
     }
   }
   return results;
@@ -46,15 +48,10 @@ const run = async (io: CliIo, topology: TopologyView): Promise<number> => {
   if (actorsOf(topology, 'notify').length === 0) {
     return failure(io, `${file} has no notify actor: docs/notifications.md shows the line to add`);
   }
-  const results = await tryAll(topology);
+  const results = await tryAll(io, topology);
   if (results.length === 0) return failure(io, `notify has no channel in ${file}: set one`);
   const isGood = results.every(({ outcome }) => outcome === 'delivered');
   if (io.json) io.out(JSON.stringify({ ok: isGood, channels: results }));
-  else {
-    for (const { channel, outcome, detail } of results) {
-      io.out(`${channel.padEnd(8)} ${outcome.padEnd(9)} ${detail}`);
-    }
-  }
   return isGood ? EXIT.ok : EXIT.failure;
 };
 

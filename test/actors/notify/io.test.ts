@@ -9,6 +9,7 @@ import type { Self } from '#actors/notify/state.ts';
 import { openStore } from '#native/store.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { READ_MARKS_TABLE } from '#runtime/bus/read-marks.ts';
+import { main } from '#runtime/cli/dispatch.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
@@ -104,6 +105,24 @@ test('notify test says for each channel what came back', async () => {
     ok: false,
     channels: [{ channel: 'webhook', outcome: 'failed', detail: 'HTTP 503: later' }],
   });
+});
+
+test('notify test prints a result before it waits for the next channel', async () => {
+  let out = '';
+  let outBefore = '';
+  const { url } = await httpReceiver(status(200), (answer) => {
+    outBefore = out;
+    answer.end();
+  });
+  const urlFile = path.join(folder.path, 'url');
+  writeFileSync(urlFile, url);
+  const settings = JSON.stringify({ webhook: { url, secretFile }, slack: { urlFile } });
+  const file = topologyWith(`, { name: notify, actor: notify, config: ${settings} }`);
+  const write = (text: string): void => {
+    out += text;
+  };
+  await main(['notify', 'test', file], { out: { write }, err: { write } });
+  expect(outBefore).toBe('webhook  delivered HTTP 200\n');
 });
 
 test('notify test says what is missing where there is nothing to test', async () => {
