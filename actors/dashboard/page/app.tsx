@@ -1,7 +1,7 @@
 /** The frame of every page: the navigation, the age of the data, and banners for when it is out of date. */
 import { type ComponentType, lazy, Suspense, useEffect, useRef } from 'react';
 import { Link, Route, Switch, useLocation } from 'wouter';
-import { startLive, useLive } from './node/live.ts';
+import { isLostIn, startLive, useLive, useReturn } from './node/live.ts';
 import { useOutdated } from './node/outdated.ts';
 import { client } from './node/queries.ts';
 import { askWhoIsHere, useMayRead, useSession } from './node/session.ts';
@@ -142,26 +142,22 @@ const Views = ({ at }: { at: string }) => (
   </>
 );
 
-/** A node that was away may have restarted, which ends all sessions and can change answers that are not polled, such as its settings. */
-const useReturn = (): void => {
-  const { isConnected, isRefused, heardMs } = useLive();
-  const isLost = !isConnected && heardMs > 0;
-  const wasLost = useRef(false);
-  useEffect(() => {
-    if (isLost || isRefused) askWhoIsHere();
-    else if (wasLost.current) void client.refetchQueries({ type: 'active', stale: true });
-    wasLost.current = isLost;
-  }, [isLost, isRefused]);
-};
+/** A node that was away may have restarted, which can change answers that are not polled, such as its settings. */
+const renew = (): void => void client.refetchQueries({ type: 'active', stale: true });
 
 export const App = () => {
   const [at] = useLocation();
   const main = useRef<HTMLElement>(null);
-  const { isConnected, heardMs } = useLive();
+  const live = useLive();
+  const isLost = isLostIn(live);
   const session = useSession();
   const mayRead = useMayRead();
   useEffect(() => (mayRead ? startLive() : undefined), [mayRead]);
-  useReturn();
+  useEffect(() => {
+    // A restart of the node ends all sessions.
+    if (isLost || live.isRefused) askWhoIsHere();
+  }, [isLost, live.isRefused]);
+  useReturn(renew);
   const shown = useRef(at);
   useEffect(() => {
     // After a navigation, keyboard users continue at the top of the new page.
@@ -176,12 +172,7 @@ export const App = () => {
         To the content
       </a>
       <Navigation at={at} />
-      <main
-        id="main"
-        ref={main}
-        tabIndex={-1}
-        className={isConnected || heardMs === 0 ? '' : 'stale'}
-      >
+      <main id="main" ref={main} tabIndex={-1} className={isLost ? 'stale' : ''}>
         {session?.role === null ? <Stranger logins={session.logins} /> : <Views at={at} />}
       </main>
     </div>

@@ -2,7 +2,7 @@
  * The node's live overview, as one stream for the whole page. It tracks the age of the last event and reconnects by itself. If the
  * node accepts no further listener, it polls instead.
  */
-import { useSyncExternalStore } from 'react';
+import { useEffect, useRef, useSyncExternalStore } from 'react';
 import { FIRST } from '#actors/api/client.ts';
 import { type News, newsOf } from '../words/news.ts';
 import { steady } from '../words/steady.ts';
@@ -139,3 +139,16 @@ const subscribe = (listener: () => void): (() => void) => {
 };
 
 export const useLive = (): Live => useSyncExternalStore(subscribe, () => live);
+
+/** Whether the node has answered before, and does not now. */
+export const isLostIn = ({ isConnected, heardMs }: Live): boolean => !isConnected && heardMs > 0;
+
+/** Calls `onReturn` each time the node answers again after it was lost. */
+export const useReturn = (onReturn: () => void): void => {
+  const isLost = isLostIn(useLive());
+  const wasLost = useRef(false);
+  useEffect(() => {
+    if (wasLost.current && !isLost) onReturn();
+    wasLost.current = isLost;
+  }, [isLost, onReturn]);
+};

@@ -2,21 +2,15 @@
  * An error boundary, so that navigation still works when a page throws. The usual cause is that its code could not be loaded while
  * the node was down.
  */
-import { Component, type ReactNode, useEffect, useRef } from 'react';
-import { useLive } from '../node/live.ts';
+import { Component, type ReactNode } from 'react';
+import { useReturn } from '../node/live.ts';
 import { Blank } from './states.tsx';
 
 const loadAgain = (): void => window.location.reload();
 
 const Fallen = ({ fault }: { fault: Error }) => {
-  const { isConnected, heardMs } = useLive();
-  const isLost = !isConnected && heardMs > 0;
-  const wasLost = useRef(false);
-  useEffect(() => {
-    // A browser does not ask again for a module that has failed, until the page is reloaded.
-    if (wasLost.current && !isLost) loadAgain();
-    wasLost.current = isLost;
-  }, [isLost]);
+  // A browser does not ask again for a module that has failed, until the page is reloaded.
+  useReturn(loadAgain);
   return (
     <>
       <Blank title="This page could not be shown.">{fault.message}</Blank>
