@@ -251,7 +251,7 @@ export const addPacket = (
   }
   const bits = view.getUint8(at + P.tcpFlags);
   heedSegment(slab, base, view, at, forward, pauseUs);
-  heedOutage(slab, base, view, at, forward, newBytes);
+  heedOutage(slab, base, view, at, forward, newBytes, pauseUs);
   flags(slab, base, bits, forward);
   followHandshake(slab, base, view, at, bits, payloadBytes, forward);
 };

@@ -11,6 +11,8 @@ import { isWeb, type Turn } from './turn.ts';
 const EXCHANGE_BYTES_MAX = 65_536;
 /** One long poll must not outweigh hundreds of prompt responses. */
 const WAIT_MAX_S = 2;
+/** A client that gets an error loses about this much time until it tries again. */
+const FAILURE_S = 1;
 
 /** Times are whole seconds. */
 const AT_ONCE_S = 1;
@@ -26,9 +28,11 @@ const turnsAway = (turn: Turn): boolean =>
 export const countService = (host: Host, turn: Turn, payloadBytes: number): void => {
   if (turnsAway(turn)) plus(host, C.turnedAway);
   if (!isWeb(turn)) return;
+  if (turn.failed && !turn.isShed && turn.waitedSeconds === 0) plus(host, C.outageErrors);
+  const waitedS = turn.waitedSeconds + (turn.isShed ? FAILURE_S : 0);
   // A server's event streams to its other clients pause within a response too, so such pauses count only for the client.
-  if (turn.waitedSeconds > 0 && (host.side === 'source' || turn.lastAnswerBytes === payloadBytes)) {
-    plus(host, C.waitedS, Math.min(WAIT_MAX_S, turn.waitedSeconds));
+  if (waitedS > 0 && (host.side === 'source' || turn.lastAnswerBytes === payloadBytes)) {
+    plus(host, C.waitedS, Math.min(WAIT_MAX_S, waitedS));
   }
   if (!turn.asked && !turn.closed) return;
   const bytes = turn.asked ? turn.readBytes : turn.lastAnswerBytes;
@@ -67,6 +71,20 @@ const lostToOutage = (host: Host, second: number): number => {
   return count;
 };
 
+/** Times are whole seconds, so errors that take 200 ms seem prompt this often. */
+const DOWN_SHARE_MIN = 0.8;
+
+const isDownAt = (host: Host, at: number): boolean =>
+  sumOf(host, FINE, at, at, C.outageErrors) >
+  DOWN_SHARE_MIN * sumOf(host, FINE, at, at, C.requests);
+
+/**
+ * Whether nearly all requests now fail at once. Earlier waits then say nothing about the retries that follow: the server may always be
+ * slow, and its proxy takes seconds to give it up. The newest second may have had no response yet.
+ */
+const isDown = (host: Host, second: number): boolean =>
+  isDownAt(host, second) || isDownAt(host, second - 1);
+
 /** Judges the ten seconds up to `second`, whatever the span of the window, because one second has too few samples. */
 const isCoping = (host: Host, second: number): boolean => {
   const sum = sumsUpTo(host, second);
@@ -77,9 +95,10 @@ const isCoping = (host: Host, second: number): boolean => {
   const expected = Math.max(UNDER_WAY_MAX, ended);
   // A server whose backlog is full ignores a SYN, and the client sends it again after a second.
   const connectingS = Math.max(0, sum(C.synOnly) - sum(C.synAck) - UNDER_WAY_MAX);
+  const waitedS = isDown(host, second) ? 0 : sum(C.waitedS);
   return (
     Math.max(requests, sum(C.handshakes)) - ended <= expected &&
-    sum(C.waitedS) + connectingS <= MEAN_WAIT_MAX_S * Math.max(UNDER_WAY_MAX, served) &&
+    waitedS + connectingS <= MEAN_WAIT_MAX_S * Math.max(UNDER_WAY_MAX, served) &&
     sum(C.payloadBytes) <= EXCHANGE_BYTES_MAX * expected
   );
 };

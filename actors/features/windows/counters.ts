@@ -46,6 +46,7 @@ export const COUNTERS = [
   'botRepeats',
   'seenRefusals',
   'turnedAway',
+  'outageErrors',
 ] as const;
 export type Counter = (typeof COUNTERS)[number];
 

@@ -13,6 +13,7 @@ import { forgetVisits, type Visited } from './outage.ts';
 import { forgetRepeats, newRepeats, type Repeats } from './repeats.ts';
 import type { FreshAttempts } from './round-trips.ts';
 import { type Clients, forgetClients } from './shared-address.ts';
+import { forgetShedding, newShedding, type Shedding } from './shedding.ts';
 import type { Signs } from './signs.ts';
 import {
   ageHeavy,
@@ -157,6 +158,7 @@ export type Host = Counted &
     readonly refused: Uint32Array;
     refusedNext: number;
     readonly repeats: Repeats;
+    readonly shedding: Shedding;
     /** How many more of its requests and connections count as a bot's in `botSecond` (bots.ts). */
     botSecond: number;
     botPagesLeft: number;
@@ -222,6 +224,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     refused: new Uint32Array(REFUSED_KEPT),
     refusedNext: 0,
     repeats: newRepeats(),
+    shedding: newShedding(),
     answerClasses: 0,
     answerSecond: 0,
     variedSecond: 0,
@@ -270,6 +273,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.refused.fill(0);
   host.refusedNext = host.usualRepeats = host.usualSecond = 0;
   forgetRepeats(host.repeats);
+  forgetShedding(host.shedding);
   host.signs = host.crowd = undefined;
   host.burst = host.burstSecond = host.burstNext = 0;
 };

@@ -26,6 +26,7 @@ import {
 import { countFragment, expectFragments } from './fragments.ts';
 import { followTransfers } from './ftp-transfers.ts';
 import { type Host, isNewRefusal, LENGTH_CLASSES, notePeer, TOP_PEERS } from './host.ts';
+import { find } from './host-table.ts';
 import { heedCallout, heedIntrusion } from './intrusions.ts';
 import { noteArrival, openPool } from './leases.ts';
 import { countLogins, noteWork } from './logins.ts';
@@ -40,6 +41,7 @@ import { followRoutine, noteFleet } from './routines.ts';
 import { isSought, noteSearch } from './searches.ts';
 import { readSegment, type Segment } from './segment.ts';
 import { noteClient, noteOvertaken, noteUnproven } from './shared-address.ts';
+import { noteFailure, noteSuccess } from './shedding.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
 import { countSyn } from './syns.ts';
 import { isRequest, isWeb, type Turn } from './turn.ts';
@@ -224,6 +226,7 @@ const isEventful = (turn: Turn): boolean =>
   turn.refusedForm !== 0 ||
   turn.pages !== 0 ||
   turn.waitedSeconds > 0 ||
+  turn.failed ||
   turn.abandoned !== 0 ||
   turn.isSwollen;
 
@@ -251,9 +254,19 @@ const takeBack = (
   if (host !== undefined) plus(host, C.strays, -1);
 };
 
+/** Follows the status of an HTTP response for its client. Most responses count for nothing else, so the client is not opened. */
+const heedStatus = ({ segment: p, sources }: Windows, view: DataView, turn: Turn): void => {
+  const client = find(sources, p.destinationHash, view, p.destinationAt);
+  if (client === undefined) return;
+  const service = pair(p.sourceHash, p.sourcePort);
+  if (turn.succeeded) noteSuccess(client.shedding, service, p.second);
+  else turn.isShed = noteFailure(client.shedding, service, p.second);
+};
+
 /** Counts a responder's packet, with its receiver as the conversation's source and its sender as the destination. */
 const onAnswer = (windows: Windows, view: DataView, row: number, turn: Turn): void => {
   const { sourceAt, destinationAt, destinationHash, redirectHash } = windows.segment;
+  if (turn.succeeded || turn.failed) heedStatus(windows, view, turn);
   if (!isEventful(turn) && redirectHash === 0) return;
   const beginner = open(windows, 'source', destinationHash, view, destinationAt);
   if (beginner !== undefined && redirectHash !== 0) noteRedirect(beginner.repeats, redirectHash);

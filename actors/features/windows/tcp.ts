@@ -255,8 +255,6 @@ const speechAfter = (known: number, p: Segment): number => {
 
 /** Headers and TLS session tickets fit into this. A server may send them at once, however long the content takes. */
 const PREAMBLE_BYTES_MAX = 4_096;
-/** A client that gets an error loses about this much time until it tries again. */
-const FAILURE_S = 1;
 
 /** Measures how long the client has waited for the responder's payload `p`, which is not counted yet. */
 const measureWait = (table: Connections, at: number, p: Segment): void => {
@@ -265,8 +263,9 @@ const measureWait = (table: Connections, at: number, p: Segment): void => {
   const isContent = before <= PREAMBLE_BYTES_MAX && p.payloadBytes > CONTROL_BYTES_MAX;
   if ((before === 0 || isContent) && !isAckedEarly(table, at))
     turn.waitedSeconds = turn.idleSeconds;
-  const isFailure = p.speech === SPEECH.webAnswer && (p.webMarks & PACKET_MARK.failure) !== 0;
-  if (isFailure && !isUpgrading(table, at)) turn.waitedSeconds += FAILURE_S;
+  if (p.speech !== SPEECH.webAnswer) return;
+  turn.succeeded = (p.webMarks & PACKET_MARK.failure) === 0;
+  turn.failed = !turn.succeeded && !isUpgrading(table, at);
 };
 
 /** Follows the payload of both sides, to find requests and refused logins. */

@@ -56,8 +56,14 @@ export type Turn = {
   pages: number;
   /** The time since the conversation's previous packet, unless that was an early acknowledgement of this one. */
   idleSeconds: number;
-  /** The same if the packet begins a response or its content, and otherwise 0. A failure of the server adds to it. */
+  /** The same if the packet begins a response or its content, and otherwise 0. */
   waitedSeconds: number;
+  /** The packet begins an HTTP response that reports a failure of the server. */
+  failed: boolean;
+  /** Qualifies `failed`: the server goes on serving other requests of this client (shedding.ts). */
+  isShed: boolean;
+  /** The packet begins an HTTP response that reports no error. */
+  succeeded: boolean;
   /** Logins refused by this packet; negative where a refusal was part of a login that succeeded. */
   refusedLogins: number;
   /** Hash of a user name and password that a login form has rejected; 0 = none. */
@@ -125,6 +131,9 @@ export const newTurn = (): Turn => ({
   pages: 0,
   idleSeconds: 0,
   waitedSeconds: 0,
+  failed: false,
+  isShed: false,
+  succeeded: false,
   refusedLogins: 0,
   refusedForm: 0,
   guess: 0,
@@ -157,6 +166,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.askedBytes = turn.waitedSeconds = 0;
   turn.isServiceCall = turn.isLateSyn = turn.isLoginUnseen = false;
+  turn.failed = turn.isShed = turn.succeeded = false;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };
 

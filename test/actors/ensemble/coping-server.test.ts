@@ -17,7 +17,8 @@ const actionsOf = async (make: (scene: Scene) => void): Promise<readonly string[
 type Service = {
   readonly waitMs: number;
   readonly bytes: number;
-  readonly status?: number;
+  /** The status of the response to the stranger's request `k`. */
+  readonly status?: (k: number) => number;
   readonly tripUs?: number;
   /** The server answers one in so many connections, and closes the others at once. */
   readonly oneIn?: number;
@@ -25,7 +26,7 @@ type Service = {
 
 /** After a time with three visits a second, a stranger looks up 100 different objects a second, each over a connection of its own. */
 const batch =
-  ({ waitMs, bytes, status = 200, tripUs = 500, oneIn = 1 }: Service) =>
+  ({ waitMs, bytes, status = () => 200, tripUs = 500, oneIn = 1 }: Service) =>
   (scene: Scene): void => {
     for (let k = -VISITS; k < 1_200; k += 1) {
       const isQuiet = k < 0;
@@ -46,20 +47,44 @@ const batch =
         continue;
       }
       line.wait(1_000 * (isQuiet ? 5 : waitMs));
-      line.say('server', isQuiet ? 700 : bytes, `HTTP/1.1 ${isQuiet ? 200 : status} `);
+      line.say('server', isQuiet ? 700 : bytes, `HTTP/1.1 ${isQuiet ? 200 : status(k)} `);
       line.close('client');
     }
   };
+
+const PROMPT = { waitMs: 5, bytes: 700 };
 
 test.each<[string, string, Service]>([
   ['takes 50 ms', 'rate_limit', { waitMs: 50, bytes: 700 }],
   ['takes 300 ms', 'drop', { waitMs: 300, bytes: 700 }],
   ['no longer answers', 'drop', { waitMs: 5, bytes: 0 }],
-  ['fails at once', 'drop', { waitMs: 5, bytes: 700, status: 502 }],
+  ['is down', 'rate_limit', { ...PROMPT, status: () => 502 }],
+  [
+    'goes down by degrees',
+    'rate_limit',
+    { ...PROMPT, status: (k) => (k < 99 && k % 2 ? 200 : 502) },
+  ],
+  ['sheds most of its load', 'drop', { ...PROMPT, status: (k) => (k % 50 ? 503 : 200) }],
+  ['fails slowly', 'drop', { waitMs: 300, bytes: 700, status: () => 504 }],
   ['is at its limit', 'drop', { waitMs: 200, bytes: 700, oneIn: 4 }],
   ['has to send large files', 'drop', { waitMs: 5, bytes: 80_000 }],
 ])('the only busy client of a server that %s: %s', async (_, action, service) => {
   expect(await actionsOf(batch(service))).toEqual([action]);
+});
+
+test('successes at another service do not make an outage look like shed load', async () => {
+  const actions = await actionsOf((scene) => {
+    batch({ ...PROMPT, status: () => 502 })(scene);
+    const ends = { client: STRANGER, clientPort: 9_000, server: scene.inside(2), port: 8080 };
+    const line = talk(scene, { ...ends, tripUs: 500, atUs: scene.beganUs });
+    line.open();
+    for (let k = 0; k < 24; k += 1) {
+      line.say('client', 120, 'GET /status HTTP/1.1\r\n');
+      line.say('server', 300, 'HTTP/1.1 200 ');
+      line.wait(500_000);
+    }
+  });
+  expect(actions).toEqual(['rate_limit']);
 });
 
 test('the SYNs that a distant client has under way do not count against its server', async () => {
@@ -120,6 +145,21 @@ test.each<[string, string, (scene: Scene) => void]>([
 const UPGRADE = 'Upgrade: websocket\r\n';
 const BAD_GATEWAY = 'HTTP/1.1 502 Bad Gateway\r\nContent-Type: text/html\r\n';
 
+test('the waits before an outage do not count against a client that retries', async () => {
+  const retrying = (scene: Scene): void => {
+    for (let k = -900; k < 800; k += 1) {
+      const ends = { client: STRANGER, clientPort: 20_000 + k, server: scene.inside(2), port: 80 };
+      const atUs = scene.beganUs + k * (k < 0 ? 5e4 : 5e3);
+      const line = talk(scene, { ...ends, tripUs: 500, atUs });
+      line.open();
+      line.say('client', 220, GET);
+      after(k < 0 ? 600 : 2, k < 0 ? OK : BAD_GATEWAY)(line, k);
+      line.close('client');
+    }
+  };
+  expect(await actionsOf(retrying)).toEqual(['rate_limit']);
+});
+
 /** After a quiet time, the clients behind one address reconnect so many times a second in all. */
 const reconnecting =
   (request: string, perSecond: number, waitMs: number) =>
@@ -140,7 +180,7 @@ test.each<[string, number, number, readonly string[]]>([
   [`GET / HTTP/1.1\r\n${UPGRADE}`, 40, 2, ['rate_limit']],
   [`GET /live HTTP/1.1\r\n${UPGRADE}`, 300, 2, ['rate_limit']],
   [`GET /live HTTP/1.1\r\n${UPGRADE}`, 300, 400, ['drop']],
-  ['GET /live HTTP/1.1\r\n', 300, 2, ['drop']],
+  ['GET /live HTTP/1.1\r\n', 300, 2, ['rate_limit']],
 ])('%j, %d times a second, fails after %d ms: %j', async (request, perSecond, waitMs, actions) => {
   expect(await actionsOf(reconnecting(request, perSecond, waitMs))).toEqual(actions);
 });

@@ -51,6 +51,19 @@ test.each([
 });
 
 test.each([
+  ['503 Service Unavailable', 'dos rate_limit'],
+  ['200 OK', 'dos drop'],
+])('each request gets a page with the status %s at once: %s', async (status, expected) => {
+  const script = (line: Talk): void => {
+    send(line, GET);
+    line.say('server', 170, `HTTP/1.1 ${status}\r\nContent-Type: text/html\r\n`);
+    line.say('server', 200, '<html>');
+    line.reset('client');
+  };
+  expect(await reported(100, script)).toEqual([expected]);
+});
+
+test.each([
   ['POST', '', 'dos rate_limit'],
   ['PUT', '', 'dos rate_limit'],
   ['POST', 'a', 'dos drop'],
