@@ -105,13 +105,33 @@ const admittedAt = (port: number): number => mix(2 ** 21 + port);
 const TYPOS_PER_LOGIN = 0.5;
 const TYPOS_DUE_MAX = 10;
 
+/** Whether the session goes on for longer than a login may take. */
+const isLasting = ({ settings }: Windows, turn: Turn): boolean =>
+  turn.seconds > settings.authSessionSecondsMax;
+
 /** Web servers are left out: they answer without a login, and show whether a password is the same as before. */
-const isAdmitted = ({ settings }: Windows, turn: Turn): boolean => {
+const isAdmitted = (windows: Windows, turn: Turn): boolean => {
   if (turn.speech === SPEECH.ssh) return turn.isLoginSeen;
   if (turn.refusals > 0 || turn.initiatorBytes === 0 || turn.answerBytes === 0) return false;
   if (isWeb(turn) || turn.speech === SPEECH.desktop) return false;
-  return turn.closed || (turn.idleSeconds > 0 && turn.seconds > settings.authSessionSecondsMax);
+  return turn.closed || (turn.idleSeconds > 0 && isLasting(windows, turn));
 };
+
+/** MySQL, PostgreSQL and MQTT serve nobody without a login, and send fewer bytes than these until it has succeeded. */
+const SERVED_BYTES_MIN: ReadonlyMap<number, number> = new Map([
+  [3306, LOGGED_IN_BYTES_MIN],
+  [5432, 256],
+  [1883, 4],
+]);
+
+/** Whether the client goes on after a login to such a service. The handshake of TLS is larger, and proves no login. */
+const isServed = (turn: Turn, port: number): boolean =>
+  turn.asked &&
+  turn.isProven &&
+  turn.refusals === 0 &&
+  turn.speech !== SPEECH.ssh &&
+  !isWeb(turn) &&
+  turn.answerBytes >= (SERVED_BYTES_MIN.get(port) ?? Infinity);
 
 /**
  * Remembers a client that has logged in. When its password or key is changed, it tries the old one with every request, and
@@ -127,11 +147,15 @@ export const noteWork = (
   const isDatabase = DATABASES.has(port) && turn.speech !== SPEECH.ssh;
   const works = isDatabase && turn.answerBytes >= LOGGED_IN_BYTES_MIN && turn.refusals === 0;
   const isIn = isAdmitted(windows, turn) && !isFailedLogin(windows, turn, port);
-  if (!works && !isIn) return;
+  const isSure = isServed(turn, port) || (isIn && turn.isProven && isLasting(windows, turn));
+  if (!works && !isIn && !isSure) return;
   const { sourceHash, destinationHash, second } = windows.segment;
-  // An external client's session without a rejection may have been anonymous, unless it was SSH.
-  if (turn.speech !== SPEECH.ssh && !isOneHouse(windows.segment, view)) return;
   const ends = pairOfEquals(sourceHash, destinationHash);
+  // A brief session of an external client may have been anonymous, unless it was SSH.
+  if (turn.speech !== SPEECH.ssh && !isOneHouse(windows.segment, view)) {
+    if (isSure) acquaint(windows.ownCalls, ends, admittedAt(port), second);
+    return;
+  }
   if (works) acquaint(windows.ownCalls, ends, workedAt(port), second);
   acquaint(windows.ownCalls, ends, admittedAt(port), second);
   if (client?.firstRefusal === pair(ends, port)) client.firstRefusal = 0;

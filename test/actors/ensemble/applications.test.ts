@@ -41,7 +41,7 @@ test.each([
   ['an internal client that has logged in there', APPLICATION, MQTT, 600, 'rate_limit'],
   ['one that has logged in elsewhere', APPLICATION, MQTT + 1, 600, 'drop'],
   ['one that has logged in hours ago', APPLICATION, MQTT, 7_200, 'drop'],
-  ['a stranger who has logged in there', STRANGER, MQTT, 600, 'drop'],
+  ['a stranger who has only connected there', STRANGER, MQTT, 600, 'drop'],
 ])('refused logins of %s', async (_, client, port, fromS, action) => {
   const incidents = await incidentsOf((scene) => {
     connect(scene, { client, port, count: 3, perSecond: 1 }, connack(0));
@@ -76,6 +76,51 @@ test.each([
   const logIn = (line: Talk): void => connack(++turn % every === 0 ? 5 : 0)(line);
   const series = { client, port: MQTT, count: 360, perSecond: 3 };
   expect(await threatsOf((scene) => connect(scene, series, logIn))).toEqual(threats);
+});
+
+const POSTGRES = 5_432;
+const subscribe = (line: Talk): void => {
+  line.say('client', 40, '\x10\x26\x00\x04MQTT');
+  line.say('server', 4, '\x20\x02\x00\x00');
+  line.say('client', 12, '\x82\x0a');
+};
+const query =
+  (answerBytes: number, answer = 'R\0\0\0\x08') =>
+  (line: Talk) => {
+    line.say('client', 60, '\0\0\0\x3c');
+    line.say('server', answerBytes, answer);
+    line.say('client', 20, 'Q\0\0\0\x13');
+    line.close('client');
+  };
+const poll = (forS: number) => (line: Talk) => {
+  for (let k = 0; k < forS; k += 5) {
+    line.say('client', 60, '\0\0\0\x38');
+    line.say('server', 80, '\0\0\0\x4c');
+    line.wait(5e6);
+  }
+};
+const longPoll = (line: Talk): void => {
+  line.say('client', 60, '\0\0\0\x38');
+  line.wait(40e6);
+  line.say('server', 80, '\0\0\0\x4c');
+  line.close('server');
+};
+const wrongPassword = query(100, 'E\0\0\0\x63SFATAL\0C28P01');
+
+test.each([
+  ['has subscribed to a topic', MQTT, subscribe, connack(5), 'rate_limit'],
+  ['has queried a database', POSTGRES, query(450), wrongPassword, 'rate_limit'],
+  ['has worked for a while', MQTT + 1, poll(45), connack(5), 'rate_limit'],
+  ['has waited in a long poll', MQTT + 1, longPoll, connack(5), 'rate_limit'],
+  ['has talked briefly', MQTT + 1, poll(15), connack(5), 'drop'],
+  ['was only asked for a password', POSTGRES, query(120), wrongPassword, 'drop'],
+  ['has only had a TLS handshake', POSTGRES, query(2_000, '\x16\x03\x03'), wrongPassword, 'drop'],
+])('refused logins of a stranger who %s', async (_, port, before, refused, action) => {
+  const incidents = await incidentsOf((scene) => {
+    connect(scene, { client: STRANGER, port, count: 3, perSecond: 1 }, before);
+    connect(scene, { client: STRANGER, port, count: 60, perSecond: 3, fromS: 50 }, refused);
+  });
+  expect(incidents.map(({ action }) => action)).toEqual([action]);
 });
 
 test('an outdated password at one service excuses no guesses at another', async () => {
