@@ -55,6 +55,7 @@ test.each<[string, readonly string[], (scene: Scene) => void]>([
   ['a busy client of PostgreSQL', [], sessions(5432, 1, 3_000)],
   ['a pool of connections to Redis', [], sessions(6380, 30, 100)],
   ['a pool of 130 connections to PostgreSQL that fills at once', [], sessions(5432, 130, 8)],
+  ['consumers that poll Kafka', [], sessions(9093, 8, 150)],
   ['calls through a TURN relay', [], sessions(5349, 30, 100)],
   ['a pool at an unknown port', ['dos rate_limit'], sessions(7443, 30, 100)],
   ['an HTTPS flood from the port of PostgreSQL', ['dos rate_limit'], sessions(443, 1, 3_000, 5432)],
