@@ -84,18 +84,19 @@ const fetchHashOf = (head: string): number => {
   return hashOfLetters(fetch + (RANGE.exec(head)?.[0] ?? ''));
 };
 
-/** A redirect to HTTPS often keeps the path too, but is no loop. */
-const REDIRECT =
-  /^HTTP\/1\.[01] 30[12378] .*?\r\nLocation: (?:http:\/\/[^/\r]{1,100})?(\/[^ \r]*)/is;
-
-const REDIRECT_STATUS = /^HTTP\/1\.[01] 30[12378]/;
+const REDIRECT = /^HTTP\/1\.[01] 30[12378]/;
+/** Cookies and security policies often come before the target, and are longer than HEAD_BYTES. */
+const REDIRECT_BYTES = 4_096;
 const LOCATION_OR_END = /\r\n(?:Location:[^\r]*)?\r/i;
+/** A redirect to HTTPS often keeps the path too, but is no loop. */
+const TARGET = /Location: (?:http:\/\/[^/\r]{1,100})?(\/[^ \r]*)/i;
 
 /** The hash of the GET request with which a client follows this response; 0 if it is no redirect. */
-const nextFetchHashOf = (head: string): number => {
-  if (!REDIRECT_STATUS.test(head)) return 0;
-  if (!LOCATION_OR_END.test(head)) return UNSEEN_REDIRECT;
-  const target = REDIRECT.exec(head)?.[1];
+const nextFetchHashAt = (view: DataView, at: number, end: number, head: string): number => {
+  if (!REDIRECT.test(head)) return 0;
+  const line = LOCATION_OR_END.exec(lettersAt(view, at, end, REDIRECT_BYTES))?.[0];
+  if (line === undefined) return UNSEEN_REDIRECT;
+  const target = TARGET.exec(line)?.[1];
   return target === undefined ? 0 : hashOfLetters(`GET ${target}`);
 };
 
@@ -313,7 +314,7 @@ const cluesAt = (
     const head = text.slice(0, HEAD_BYTES);
     putAnswerDoubts(head, out, base);
     if (speech !== SPEECH.webAnswer) return 0;
-    out.setUint32(base + P.domainTail, nextFetchHashOf(head), true);
+    out.setUint32(base + P.domainTail, nextFetchHashAt(view, at, end, head), true);
     return ofAnswer(view, at, end, head);
   }
   if (speech === SPEECH.secret) {

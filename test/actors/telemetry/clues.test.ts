@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { putClues } from '#actors/telemetry/capture/clues.ts';
 import { speechAt } from '#actors/telemetry/capture/speech.ts';
 import { CLUE } from '#proto/clues.ts';
-import { PACKET, recordsOf } from '#proto/flow-batch.ts';
+import { PACKET, recordsOf, UNSEEN_REDIRECT } from '#proto/flow-batch.ts';
 
 const SEED = 20_261_221;
 
@@ -56,6 +56,13 @@ test('requests fetch different things, however late they differ', () => {
 
 test('what a request fetches is unknown if its range may be in the next segment', () => {
   expect(fetchOf(afterCookie(1_600, '0-4'))).toBe(0);
+});
+
+test('the target of a redirect is read behind long headers, as far as the segment goes', () => {
+  const redirect = (bytes: number): string =>
+    `HTTP/1.1 302 Found\r\nSet-Cookie: ${'t'.repeat(bytes)}\r\nLocation: /login\r\n\r\n`;
+  expect(fetchOf(redirect(1_000))).toBe(fetchOf('GET /login HTTP/1.1\r\n\r\n'));
+  expect(fetchOf(redirect(1_600))).toBe(UNSEEN_REDIRECT);
 });
 
 const DOS = 'MZ\x90\0\x03\0\0\0\x04\0\0\0\xff\xff\0\0\xb8\0';
