@@ -94,7 +94,6 @@ const REMEDIES: Remedies = {
   '3D000': 'the database does not exist: make it with createdb, or correct the URL',
   '3F000': 'this user has no schema for its tables: create one, or grant USAGE and CREATE on it',
   '42P01': 'the table does not exist: correct its name, or create it',
-  '42P10': 'a table lacks its primary key: finish or repeat the restore of the database',
   '42703': 'a column does not exist: correct its name',
   '42501': 'the user lacks a right: grant CREATE on the schema and all rights on its tables',
   '25006': 'the database is read-only: give the URL of the primary, or let it be written to',
@@ -123,6 +122,10 @@ const WORDS: readonly (readonly [RegExp, string])[] = [
   [
     /unsupported startup parameter/i,
     'PgBouncer needs `ignore_startup_parameters = statement_timeout, idle_in_transaction_session_timeout`; then set both timeouts for this user with ALTER ROLE',
+  ],
+  [
+    /no unique or exclusion constraint/i,
+    'a table lacks its primary key: finish or repeat the restore of the database',
   ],
   [/timeout/i, 'the server does not answer in time: look at host, port, firewalls and its load'],
   [/does not support SSL/i, 'it offers no TLS: turn ssl on there, or give sslmode=disable'],

@@ -49,6 +49,9 @@ const RETRYABLE = new Set(['40001', '40P01']);
 const READ_ONLY = new Set(['25006', '0A000']);
 const RETRY_FIRST_MS = 5;
 
+/** Whether a transaction has lost against another one, which is no fault of the database. */
+export const isConflict = (error: unknown): boolean => RETRYABLE.has(faultCode(error));
+
 /** Whether the server may have carried out a COMMIT that failed with this error. */
 const isUnknown = (error: unknown): boolean => {
   // An error that does not come from the server is a broken connection or a timeout.
@@ -133,7 +136,7 @@ export const transactions = (
         return await once(connect, work);
       } catch (error) {
         const isLost = error instanceof OutcomeUnknownError;
-        if (!isLost && !RETRYABLE.has(faultCode(error))) throw error;
+        if (!isLost && !isConflict(error)) throw error;
         if (attempt >= retriesMax) throw isLost ? error.cause : error;
         retries++;
         await pause(attempt);

@@ -13,6 +13,7 @@ import {
   type Database,
   type DatabaseSettings,
   EMBEDDED_FOLDER,
+  isConflict,
   migrate,
   openDatabase,
 } from './database.ts';
@@ -283,8 +284,8 @@ const lease = async (session: Session): Promise<void> => {
   } catch (error) {
     const message = failure(session, error);
     if (message.kind === 'diverged') return session.deliver(message);
-    // Without the lease nothing is written, so no other command would meet the fault.
-    if (message.kind === 'unavailable') {
+    // Without the lease nothing is written, so no other command would meet the fault. A conflict only shows that the holder is busy.
+    if (message.kind === 'unavailable' && !isConflict(error)) {
       const { reason } = message;
       if (reason !== said) session.port.log('warn', LEASE_FAILS, { reason });
       session.leaseFault = reason;

@@ -46,3 +46,8 @@ test.each([
   const client = new pg.Client(connectionTo({ url, passwordFile }));
   expect(client).toMatchObject({ user, host, port, database, password });
 });
+
+test('a row filter of a publication is not blamed on a restore, although its code is that of a missing key', () => {
+  const fault = Object.assign(new Error('cannot update table "policies"'), { code: '42P10' });
+  expect(explainFault(fault, 'postgres://db/x')).not.toContain('restore');
+});

@@ -54,6 +54,20 @@ test('a lease that cannot be taken after an incomplete restore is logged once, w
   ]);
 });
 
+test('a claim that keeps conflicting with a busy holder is not logged as a fault', async () => {
+  await claimLease(database, 'another node', 60_000);
+  const { commands, close, said, mailbox } = await sqlAdapter(server.settings.url);
+  await commands.open(null);
+  await database.query(`CREATE OR REPLACE FUNCTION conflict() RETURNS trigger LANGUAGE plpgsql
+    AS 'BEGIN RAISE serialization_failure; END'`);
+  await database.query(
+    'CREATE TRIGGER busy BEFORE INSERT ON projector_lease EXECUTE FUNCTION conflict()',
+  );
+  await commands.lease(null);
+  await close?.();
+  expect([mailbox.at(-1), said]).toEqual([{ kind: 'leaseKept' }, []]);
+});
+
 test('a database that was set back to a backup gets no gap: the projector hears where it ends', async () => {
   const { commands, close, mailbox } = await sqlAdapter(server.settings.url);
   await commands.open(null);
