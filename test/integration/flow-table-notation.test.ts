@@ -41,7 +41,9 @@ describe.skipIf(!hasPostgres)(`an unusual table of flows ${NEEDS_POSTGRES}`, () 
     await fillFlowTable(server, 'emptied', 8, 2);
     await fetch('10', 5);
     await fetch('10', 5);
-    expect(said).toEqual([expect.stringMatching(/ends below.*"after":"10","last":"9"/)]);
+    expect(said).toEqual([
+      expect.stringMatching(/ends below.*only deleted.*"after":"10","last":"9"/),
+    ]);
   });
 
   test('a key that repeats in a view is logged once', async () => {
@@ -53,13 +55,25 @@ describe.skipIf(!hasPostgres)(`an unusual table of flows ${NEEDS_POSTGRES}`, () 
     expect(said).toEqual([expect.stringMatching(/key repeats.*"repeated":"1"/)]);
   });
 
+  test('an idle poll of a view does not compute the rows that were read', async () => {
+    await fillFlowTable(server, 'raw', 4);
+    // The division fails on an old row, as a long scan would at the time limit.
+    await server.execute(`CREATE VIEW distinct_flows AS
+      SELECT DISTINCT ON (id) * FROM raw ORDER BY id, 1 / (id - 1)`);
+    const { fetch, said } = opened('distinct_flows');
+    let page: unknown;
+    void fetch('4', 5).then((found) => (page = found));
+    await expect.poll(() => page ?? said[0]).toBeDefined();
+    expect([page, said]).toMatchObject([{ rows: [] }, []]);
+  });
+
   test('a table that is partitioned by time gets a remedy that it can follow', async () => {
     await fillFlowTable(server, 'today', 3);
     await server.execute(`CREATE TABLE days (LIKE today) PARTITION BY RANGE (timestamp);
       ALTER TABLE days ATTACH PARTITION today DEFAULT; CREATE VIEW all_days AS TABLE days`);
     const { fetch, said } = opened('days');
     void fetch(undefined, 5);
-    await expect.poll(() => said[0]).toMatch(/not unique by itself.*through a view/);
+    await expect.poll(() => said[0]).toMatch(/not unique by itself.*unique index.*through a view/);
     expect((await opened('all_days').fetch(undefined, 5))?.rows).toHaveLength(3);
   });
 

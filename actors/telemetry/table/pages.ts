@@ -41,29 +41,31 @@ const read = async (
   return result;
 };
 
-/** Requires a unique index on the key. Without an index each page scans the table, and duplicate keys would skip rows. */
-const checkKey = async (client: pg.Client, source: PostgresConfig): Promise<void> => {
+/**
+ * Requires a unique index on the key. Without an index each page scans the table, and duplicate keys would skip rows.
+ * Returns whether there is one, because a view or a foreign table passes without.
+ */
+const checkKey = async (client: pg.Client, source: PostgresConfig): Promise<boolean> => {
   const { text, values } = keyQuestion(source);
   const { rows } = await read(client, { text, values: [...values] });
   const { kind, is_unique } = rows[0] as { readonly kind: string; readonly is_unique: boolean };
-  if (is_unique || !['r', 'p'].includes(kind)) return;
+  if (is_unique || !['r', 'p'].includes(kind)) return is_unique;
   // If there is no such column, the server says so.
   const none = pageOf(source, undefined, 0);
   await read(client, { text: none.text, values: [...none.values] });
   // A unique index of a partitioned table must include the columns by which it is partitioned.
-  const remedy =
-    kind === 'p'
-      ? 'read the table through a view if its values do not repeat'
-      : 'create a unique index on it';
+  const otherwise =
+    '; if the table is partitioned by another column, create an ordinary index and read it through a view';
   throw new Error(
-    `the column ${source.key} of ${source.table} is not unique by itself: name a key that is, or ${remedy}`,
+    `the column ${source.key} of ${source.table} is not unique by itself: ` +
+      `name a key that is, or create a unique index on it${kind === 'p' ? otherwise : ''}`,
   );
 };
 
 const connect = async (
   source: PostgresConfig,
   lost: (client: pg.Client) => void,
-): Promise<pg.Client> => {
+): Promise<{ readonly client: pg.Client; readonly isIndexed: boolean }> => {
   const client = new pg.Client({
     ...connectionTo(source),
     keepAlive: true,
@@ -74,8 +76,7 @@ const connect = async (
   client.on('error', () => lost(client));
   try {
     await client.connect();
-    await checkKey(client, source);
-    return client;
+    return { client, isIndexed: await checkKey(client, source) };
   } catch (fault) {
     await client.end().catch(() => undefined); // the fault says why
     throw fault;
@@ -103,26 +104,28 @@ const headerReader = ({ table, key }: PostgresConfig) => {
   };
 };
 
-const ENDS_BELOW =
-  'the table of flows ends below the last key that was read, so new rows up to that key are missed: ' +
-  'advance the sequence of the key, or stop the node and remove position.db to read the whole table again';
-
 const REPEATS = 'a key repeats in the table of flows, so rows may be missed: name a unique key';
 
-/** Warns of keys that make the reader miss rows. The reading goes on, because the other rows are sound. */
-const keyWatcher = (source: PostgresConfig, report: Reporter) => {
+/** No index vouches for the key of a view, or of a table that others inherit from. */
+const repeatWatcher = ({ table, key }: PostgresConfig, report: Reporter) => {
+  let repeated: string | null | undefined;
+  return ({ rows, keyAt }: Page): void => {
+    if (repeated !== undefined) return;
+    repeated = rows.find((row, at) => row[keyAt] === rows[at - 1]?.[keyAt])?.[keyAt];
+    if (repeated !== undefined) report.log('warn', REPEATS, { table, key, repeated });
+  };
+};
+
+const ENDS_BELOW =
+  'the table of flows ends below the last key that was read. That is harmless if rows were only deleted. ' +
+  'If its keys went back, new rows up to that key are missed: ' +
+  'advance the sequence of the key, or stop the node and remove position.db to read the whole table again';
+
+/** A table that was emptied or restored gives the same empty pages as one that is idle. */
+const endWatcher = (source: PostgresConfig, report: Reporter) => {
   const { table, key } = source;
-  let hasRepeated = false;
   let wasBelow = false;
-  return async (client: pg.Client, after: string | undefined, { rows, keyAt }: Page) => {
-    // No index vouches for the key of a view, or of a table that others inherit from.
-    const repeated = rows.find((row, at) => row[keyAt] === rows[at - 1]?.[keyAt])?.[keyAt];
-    if (typeof repeated === 'string' && !hasRepeated) {
-      hasRepeated = true;
-      report.log('warn', REPEATS, { table, key, repeated });
-    }
-    if (rows.length > 0 || after === undefined) return;
-    // A table that was emptied or restored gives the same empty pages as one that is idle.
+  return async (client: pg.Client, after: string): Promise<void> => {
     const { text, values } = endQuestion(source, after);
     const [end] = (await read(client, { text, values: [...values] })).rows;
     const isBelow = end?.is_below === true;
@@ -134,10 +137,12 @@ const keyWatcher = (source: PostgresConfig, report: Reporter) => {
 export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
   const aborted = new AbortController();
   let open: pg.Client | undefined;
+  let isIndexed = false;
   let failures = 0;
   let said = '';
   const headerOf = headerReader(source);
-  const watchKeys = keyWatcher(source, report);
+  const watchRepeats = repeatWatcher(source, report);
+  const watchEnd = endWatcher(source, report);
 
   const drop = (client: pg.Client | undefined): void => {
     if (open === client) open = undefined;
@@ -156,7 +161,7 @@ export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
     await pause(pauseMs, aborted.signal);
   };
   const page = async (after: string | undefined, rowsMax: number): Promise<Page> => {
-    open ??= await connect(source, drop);
+    if (open === undefined) ({ client: open, isIndexed } = await connect(source, drop));
     const client = open;
     aborted.signal.throwIfAborted();
     const { text, values } = pageOf(source, after, rowsMax);
@@ -167,7 +172,9 @@ export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
       types: TEXTS,
     });
     const found = { ...headerOf(result.fields), rows: result.rows as Page['rows'] };
-    await watchKeys(client, after, found);
+    watchRepeats(found);
+    // A view may have to compute all of its rows to find the last one, at each poll and for longer than a statement may take.
+    if (isIndexed && found.rows.length === 0 && after !== undefined) await watchEnd(client, after);
     if (failures > 0) report.log('info', 'the table of flows is read again', { failures });
     failures = 0;
     said = '';
