@@ -30,11 +30,21 @@ const RENEWALS = 3;
 /** The number of blocks that are not in SQL yet, based on the last known head. */
 const lagOf = ({ head, height }: State): number => Math.max(0, head - Math.max(0, height));
 
+/** Until the database has opened, `waitFor` says what happens. */
+const roleOf = ({ height, connected, holds }: State): string => {
+  if (height < 0) return '';
+  if (!connected) return 'waits for its database; the log says why';
+  return holds ? 'writes' : 'compares';
+};
+
 const showLevels = (state: State, fx: Fx): void => {
   fx.gauge('height', Math.max(0, state.height));
   fx.gauge('lag', lagOf(state));
   fx.gauge('connected', state.connected ? 1 : 0);
   fx.gauge('holds_lease', state.holds ? 1 : 0);
+  const role = roleOf(state);
+  if (role !== state.role) fx.signal({ kind: 'fact', name: 'projector', value: role });
+  state.role = role;
 };
 
 /** Shows in the node's status what the projector waits for. '' clears it. */
@@ -113,7 +123,6 @@ const stand = (state: State, standing: Standing, fx: Fx): void => {
   state.holds = standing.holds;
   leaseLater(state, fx);
   showLevels(state, fx);
-  fx.signal({ kind: 'fact', name: 'projector', value: standing.holds ? 'writes' : 'compares' });
   if (!standing.holds || held || isDrained(state)) return;
   followValidators(state, fx);
   state.lacksAcks ||= !standing.hasAcks;
@@ -134,7 +143,6 @@ const onFenced = (state: State, fx: Fx): void => {
   if (state.holds) fencedOut(state, fx);
   state.connected = true;
   showLevels(state, fx);
-  fx.signal({ kind: 'fact', name: 'projector', value: 'compares' });
   if (isDrained(state)) return fx.stop('normal');
   readNext(state, fx);
 };
@@ -321,6 +329,7 @@ export const core: Core<PersistenceConfig, State, Self, Commands> = {
     isDoubted: false,
     connected: false,
     holds: false,
+    role: '',
     failures: 0,
     drainTo: -1,
     pending: 'open',

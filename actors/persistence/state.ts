@@ -95,6 +95,8 @@ export type State = {
   connected: boolean;
   /** Whether this projector holds the lease and therefore writes. */
   holds: boolean;
+  /** What `status` shows of the projector. */
+  role: string;
   failures: number;
   /** At a coordinated shutdown: the block after which the projector may end; -1 otherwise. */
   drainTo: number;

@@ -118,6 +118,23 @@ test.for([
   expect(fx.take().find(({ effect }) => effect === 'log')?.text).toMatch(advice);
 });
 
+test('status says that the database is unavailable, until a block is written again', () => {
+  const one = projector();
+  const roles = (message: Self) =>
+    one
+      .tell(message)
+      .map(({ event }) => event as { name?: string; value?: string } | undefined)
+      .flatMap((fact) => (fact?.name === 'projector' ? [fact.value] : []));
+  expect(roles({ kind: 'unavailable', reason: 'refused' })).toEqual([]);
+  expect(roles(opened(0))).toEqual(['writes']);
+  expect(roles(read(5))).toEqual([]);
+  expect(roles({ kind: 'unavailable', reason: 'gone' })).toEqual([
+    'waits for its database; the log says why',
+  ]);
+  expect(roles(projected(5))).toEqual(['writes']);
+  expect(roles({ kind: 'fenced' })).toEqual(['compares']);
+});
+
 test('a database that is away is tried again with growing pauses, and the work goes on', () => {
   const one = projector();
   one.start();
