@@ -275,9 +275,13 @@ test('an object that the server would change is not written', async () => {
   expect(reasonOf(outcome)).toMatch(/would change NetworkPolicy shop\/cybermesh-.*mutating/);
 });
 
-test('the brake removes several objects although the server changes the one that opens the pods', async () => {
-  await bring(backend, ...heavy(...hostsOf('100.64.0', 11)));
-  mutating('"ingress":[{}]', '"ingress":[{},{"ports":[{"port":53}]}]');
-  expect(await backend.clear()).toEqual({ ok: true, value: undefined });
-  expect(world.names()).toEqual([]);
-});
+test.each(['is there', 'has been deleted'])(
+  'the brake works although the server changes the object that opens the pods, if the base %s',
+  async (base) => {
+    await bring(backend, ...heavy(...hostsOf('100.64.0', 24)));
+    if (base !== 'is there') world.api.policies.remove('web', world.names()[0]!);
+    mutating('"ingress":[{}]', '"ingress":[{"ports":[{"port":53}]}]');
+    expect(await backend.clear()).toEqual({ ok: true, value: undefined });
+    expect(world.names()).toEqual([]);
+  },
+);

@@ -21,8 +21,13 @@ export type Seen = {
 };
 
 export type Step =
-  /** `over` is our present object of this name, if there is one. */
-  | { readonly kind: 'apply'; readonly body: Body; readonly over: Seen | undefined }
+  /** `over` is our present object of this name, if there is one. An opening stays only until the other steps are done. */
+  | {
+      readonly kind: 'apply';
+      readonly body: Body;
+      readonly over: Seen | undefined;
+      readonly isOpening?: true;
+    }
   | { readonly kind: 'delete'; readonly seen: Seen };
 
 /** Says whether the object enforces what was asked for. Labels and annotations that others added do not matter. */
@@ -54,7 +59,7 @@ export const stepsOf = (
   const several =
     wanted.length === 0 ? current.length > 1 : base === undefined && wanted.length > 1;
   const opens = several && (base === undefined || !isAsAsked(base, open));
-  if (opens) steps.push({ kind: 'apply', body: open, over: base });
+  if (opens) steps.push({ kind: 'apply', body: open, over: base, isOpening: true });
   for (const body of wanted) {
     const over = standing.get(body.metadata.name);
     const isBase = body.metadata.name === open.metadata.name;

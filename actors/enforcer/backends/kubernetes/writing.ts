@@ -110,36 +110,28 @@ const formerOpening = (
   return { ...open, metadata, spec: { ...open.spec, podSelector } };
 };
 
-/**
- * An object that admission has changed may shut out anybody. One that is deleted in the same write is not checked, so that nothing keeps
- * the agent from removing its objects.
- */
-const alteration = (body: Body, stored: Spec, steps: readonly Step[]): Fault | undefined => {
+/** An object that admission has changed may shut out anybody. */
+const alteration = (body: Body, stored: Spec): Fault | undefined => {
   const { name, namespace } = body.metadata;
-  if (steps.some((step) => step.kind === 'delete' && step.seen.name === name)) return undefined;
   if (canonicalJson(stored) === canonicalJson(body.spec)) return undefined;
   const reason = `the API server would change NetworkPolicy ${namespace}/${name}: exempt objects with the label app.kubernetes.io/managed-by=cybermesh from mutating webhooks and admission policies`;
   return { code: 'rejected', reason };
 };
 
 /** Runs all steps as a dry run first, so that nothing is written unless the server accepts every step as it is. */
-const carryOut = async (
-  api: PolicyApi,
-  groups: readonly (readonly Step[])[],
-): Promise<Result<void, Fault>> => {
+const carryOut = async (api: PolicyApi, steps: readonly Step[]): Promise<Result<void, Fault>> => {
   for (const dryRun of [true, false]) {
-    for (const steps of groups) {
-      for (const step of steps) {
-        if (step.kind === 'delete') {
-          const removed = await api.remove(step.seen, dryRun);
-          if (!removed.ok) return removed;
-          continue;
-        }
-        const stored = await api.apply(step.body, { dryRun, over: step.over });
-        if (!stored.ok) return stored;
-        const fault = dryRun ? alteration(step.body, stored.value, steps) : undefined;
-        if (fault !== undefined) return err(fault);
+    for (const step of steps) {
+      if (step.kind === 'delete') {
+        const removed = await api.remove(step.seen, dryRun);
+        if (!removed.ok) return removed;
+        continue;
       }
+      const stored = await api.apply(step.body, { dryRun, over: step.over });
+      if (!stored.ok) return stored;
+      // An opening is not checked, so that no change to it keeps the agent from removing its objects.
+      const fault = dryRun && !step.isOpening ? alteration(step.body, stored.value) : undefined;
+      if (fault !== undefined) return err(fault);
     }
   }
   return ok(undefined);
@@ -186,12 +178,12 @@ export const settle = async (
     const wanted = wantedIn(view.value);
     const taken = takenName(view.value, wanted);
     if (taken !== undefined) return err(taken);
-    const steps = stepsFor(site, view.value, wanted);
-    if (steps.every((group) => group.length === 0)) return ok(undefined);
+    const steps = stepsFor(site, view.value, wanted).flat();
+    if (steps.length === 0) return ok(undefined);
     const done = await carryOut(api, steps);
     last = done.ok ? undefined : done.error;
     if (last !== undefined && last.code !== 'conflict') return err(last);
-    kept = done.ok ? lingering(steps.flat()) : undefined;
+    kept = done.ok ? lingering(steps) : undefined;
   }
   if (kept !== undefined) return err(kept);
   const reason = `somebody changes our NetworkPolicies as fast as they are written (${ROUNDS_MAX} times): ${last?.reason ?? 'they read back other than written'}`;
