@@ -285,3 +285,16 @@ test.each(['is there', 'has been deleted'])(
     expect(world.names()).toEqual([]);
   },
 );
+
+test.each([
+  ['a rule', '"ingress":[', '"ingress":[{"ports":[{"port":53}]},'],
+  ['a peer', '"from":[', '"from":[{"podSelector":{}},'],
+])('policies begin and end although the server adds %s to each object', async (_, from, to) => {
+  mutating(from, to);
+  const [outcome] = await backend.change([blocked(LATER)], [ended.id], now());
+  expect(denied()).toEqual([KEPT, LATER]);
+  expect(outcome).toMatchObject({
+    code: 'not-verified',
+    reason: expect.stringMatching(/mutating/),
+  });
+});

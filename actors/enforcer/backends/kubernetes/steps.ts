@@ -3,7 +3,7 @@
  * harms nobody. Pure.
  */
 import { canonicalJson } from '#proto/json.ts';
-import { type Body, groupIn, type Labels, type Spec } from './objects.ts';
+import { type Body, groupIn, type Labels, type Rule, type Spec } from './objects.ts';
 
 /** A NetworkPolicy as read from the API. */
 export type Seen = {
@@ -38,6 +38,33 @@ export const isAsAsked = (seen: Seen, { metadata, spec }: Body): boolean =>
 
 export const holds = (all: Labels, some: Labels): boolean =>
   Object.entries(some).every(([key, value]) => all[key] === value);
+
+/** Returns a test of whether a list of peers or ports has all of another. A rule without the list allows everything. */
+const having = (all: readonly object[] | undefined) => {
+  const known = new Set(all?.map((one) => canonicalJson(one)));
+  return (some: readonly object[] | undefined): boolean =>
+    all === undefined || (some?.every((one) => known.has(canonicalJson(one))) ?? false);
+};
+
+/** Says whether `stored` differs from `asked` at most by further rules, peers and ports, so that it shuts out nobody else. */
+export const allowsAllOf = (stored: Spec, asked: Spec): boolean => {
+  const scope = ({ podSelector, policyTypes = [] }: Spec) =>
+    canonicalJson([podSelector, policyTypes]);
+  const covers = (rules: readonly Rule[] = [], wanted: readonly Rule[] = []): boolean => {
+    const tests = rules.map(({ from, to, ports }) => ({
+      hasPeers: having(from ?? to),
+      hasPorts: having(ports),
+    }));
+    return wanted.every(({ from, to, ports }) =>
+      tests.some(({ hasPeers, hasPorts }) => hasPeers(from ?? to) && hasPorts(ports)),
+    );
+  };
+  return (
+    scope(stored) === scope(asked) &&
+    covers(stored.ingress, asked.ingress) &&
+    covers(stored.egress, asked.egress)
+  );
+};
 
 /**
  * The objects of a group are additive, so one of them alone blocks traffic that the others would allow. The base is therefore set to

@@ -2,7 +2,6 @@
  * Makes the objects in the API equal to the wanted ones: it reads them, writes those that differ, and repeats this
  * until none does.
  */
-import { canonicalJson } from '#proto/json.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backend.ts';
 import type { PolicyApi } from './api.ts';
@@ -18,7 +17,7 @@ import {
   type Site,
   type Spec,
 } from './objects.ts';
-import { groupsOf, holds, isAsAsked, type Seen, type Step, stepsOf } from './steps.ts';
+import { allowsAllOf, groupsOf, holds, isAsAsked, type Seen, type Step, stepsOf } from './steps.ts';
 import { groupsFor, type Others } from './wanted.ts';
 
 /** All NetworkPolicies in the protected namespaces. */
@@ -110,15 +109,15 @@ const formerOpening = (
   return { ...open, metadata, spec: { ...open.spec, podSelector } };
 };
 
-/** An object that admission has changed may shut out anybody. */
+/** An object that admission has changed may shut out anybody. One that only allows more is written, or no policy could end. */
 const alteration = (body: Body, stored: Spec): Fault | undefined => {
   const { name, namespace } = body.metadata;
-  if (canonicalJson(stored) === canonicalJson(body.spec)) return undefined;
+  if (allowsAllOf(stored, body.spec)) return undefined;
   const reason = `the API server would change NetworkPolicy ${namespace}/${name}: exempt objects with the label app.kubernetes.io/managed-by=cybermesh from mutating webhooks and admission policies`;
   return { code: 'rejected', reason };
 };
 
-/** Runs all steps as a dry run first, so that nothing is written unless the server accepts every step as it is. */
+/** Runs all steps as a dry run first, so that nothing is written unless the server accepts every step. */
 const carryOut = async (api: PolicyApi, steps: readonly Step[]): Promise<Result<void, Fault>> => {
   for (const dryRun of [true, false]) {
     for (const step of steps) {
@@ -186,7 +185,7 @@ export const settle = async (
     kept = done.ok ? lingering(steps) : undefined;
   }
   if (kept !== undefined) return err(kept);
-  const reason = `somebody changes our NetworkPolicies as fast as they are written (${ROUNDS_MAX} times): ${last?.reason ?? 'they read back other than written'}`;
+  const reason = `somebody changes our NetworkPolicies as fast as they are written (${ROUNDS_MAX} times): ${last?.reason ?? 'they read back other than written, perhaps because of a mutating webhook or admission policy'}`;
   return err({ code: last?.code ?? 'not-verified', reason });
 };
 
