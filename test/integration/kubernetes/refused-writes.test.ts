@@ -195,6 +195,23 @@ describe('while one namespace cannot be read', () => {
     expect(world.reaches(LATER, { direction: 'out' })).toBe(false);
   });
 
+  test('policies that have given way fail, and are written again once all can be read', async () => {
+    const closed = stranger({ podSelector: {}, policyTypes: ['Ingress'] });
+    world.api.policies.put('web', 'default-deny', closed, 'kubectl');
+    const found = await reconcile(backend, [ended, kept], now);
+    expect(codes(found.outcomes)).toEqual(['no-permission', 'no-permission']);
+    const desired = [having('failed', ended), having('failed', kept)];
+    world.api.policies.remove('web', 'default-deny');
+    const fault = { code: 'no-permission' };
+    expect(await reconcile(backend, desired, now)).toMatchObject({ outcomes: [], fault });
+    world.api.may = () => true;
+    expect(codes((await reconcile(backend, desired, now)).outcomes)).toEqual([
+      'applied',
+      'applied',
+    ]);
+    expect(denied()).toEqual([ENDED, KEPT]);
+  });
+
   test('ours gives way to a policy in the format of the plugin', async () => {
     let atMs = now();
     const watching = world.backend({ namespaces: ['shop', 'web'], now: () => atMs });

@@ -180,16 +180,19 @@ const mustYield = ({ ground: known, options }: Held, view: View, group: Group): 
   known?.seen.objection !== undefined ||
   rivalOf(view.others.get(group.namespace) ?? [], options.podLabels, group.direction) !== undefined;
 
-/**
- * Takes out what is not wanted any more, and adds nothing. A namespace that refuses does not keep policies in force in the others.
- * Returns the ids of the policies that are not written in full.
- */
-const prune = async (held: Held): Promise<Result<ReadonlySet<string>, Fault>> => {
+type Pruned = {
+  readonly done: Result<void, Fault>;
+  /** The ids of the policies that are not written in full, as far as the namespaces could be read. */
+  readonly lacking: ReadonlySet<string>;
+};
+
+/** Takes out what is not wanted any more, and adds nothing. A namespace that refuses does not keep policies in force in the others. */
+const prune = async (held: Held): Promise<Pruned> => {
+  const lacking = new Set<string>();
   const link = await linked(held);
-  if (!link.ok) return link;
+  if (!link.ok) return { done: link, lacking };
   const { options, wishes } = held;
   const all = new Set(wishes.keys());
-  const lacking = new Set<string>();
   let first: Fault | undefined;
   for (const namespace of options.namespaces) {
     const attempt = (isInPlace: boolean): Promise<Result<void, Fault>> =>
@@ -206,7 +209,7 @@ const prune = async (held: Held): Promise<Result<ReadonlySet<string>, Fault>> =>
     first ??= pruned.error;
     if (isOutage(pruned.error)) break;
   }
-  return first === undefined ? ok(lacking) : err(first);
+  return { done: first === undefined ? ok(undefined) : err(first), lacking };
 };
 
 /** Forgets failed policies that have expired. The backend is not notified when they expire, so it checks the time itself. */
@@ -250,7 +253,7 @@ const bring = async (
   // What the server refuses must neither keep ended policies in force, nor make those fail that are in force.
   const pruned = !written.ok && isRefusal(written.error) ? await prune(held) : undefined;
   const stands = (id: string): boolean =>
-    findings.isComplete && pruned?.ok === true && !pruned.value.has(id);
+    findings.isComplete && pruned?.done.ok === true && !pruned.lacking.has(id);
   const outcomes = entries.map((entry) => {
     const fault = faults.get(entry.id);
     if (fault !== undefined) return failed(entry, fault);
@@ -260,7 +263,7 @@ const bring = async (
     owed.add(entry.id);
     return failed(entry, written.error);
   });
-  const removed = pruned?.ok ? ok(undefined) : written;
+  const removed = pruned?.done.ok ? pruned.done : written;
   held.writeFault = removed.ok ? undefined : removed.error;
   return [...outcomes, ...takenOut(ended, removed)];
 };
@@ -296,8 +299,13 @@ const census = async (held: Held, atMs: number): Promise<Result<Inspection, Faul
 /** No repair follows an inspection that fails, so what has ended is taken out here, wherever the server allows it. */
 const inspect = async (held: Held, atMs: number): Promise<Result<Inspection, Fault>> => {
   const found = await census(held, atMs);
-  if (!found.ok && isRefusal(found.error)) await prune(held);
-  return found;
+  if (found.ok || !isRefusal(found.error)) return found;
+  const { lacking } = await prune(held);
+  const acknowledged = [...held.wishes.keys()].filter((id) => !held.owed.has(id));
+  const ids = new Set(acknowledged.filter((id) => !lacking.has(id)));
+  if (ids.size === acknowledged.length) return found;
+  // A fault would leave the policies that are gone acknowledged as applied. The repair that follows instead makes them fail.
+  return ok({ ids, foreign: 0, packets: NO_PACKETS, effects: new Map() });
 };
 
 /** Tries every kind of request that the backend will make, as a dry run. */
@@ -332,8 +340,7 @@ const probe = async (held: Held): Promise<Result<void, Fault>> => {
 /** Removes all our objects. */
 const clear = async (held: Held): Promise<Result<void, Fault>> => {
   held.wishes.clear();
-  const pruned = await prune(held);
-  return pruned.ok ? ok(undefined) : pruned;
+  return (await prune(held)).done;
 };
 
 export const kubernetesBackend = (options: KubernetesOptions): Backend => {
