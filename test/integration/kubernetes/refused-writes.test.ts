@@ -226,6 +226,7 @@ describe('while one namespace cannot be read', () => {
 
 const QUOTA = 'count/networkpolicies.networking.k8s.io';
 const OVER_QUOTA = `exceeded quota: objects, requested: ${QUOTA}=1, used: ${QUOTA}=1, limited: ${QUOTA}=1`;
+const TERMINATING = 'unable to create new content in namespace shop because it is being terminated';
 
 /** Refuses every write in the words of Kubernetes 1.34. */
 const forbidding = (status: number, cause: string): void => {
@@ -240,7 +241,7 @@ const forbidding = (status: number, cause: string): void => {
 
 test.each([
   [403, OVER_QUOTA],
-  [403, 'unable to create new content in namespace shop because it is being terminated'],
+  [403, TERMINATING],
   [
     422,
     "ValidatingAdmissionPolicy 'require-team-label' with binding 'require-team-label' denied request: the label team is missing",
@@ -259,8 +260,11 @@ test.each([
   },
 );
 
-test('an agent starts under a full quota, but not without the permission to delete', async () => {
-  forbidding(403, OVER_QUOTA);
+test.each([
+  ['under a full quota', OVER_QUOTA],
+  ['while a namespace is being deleted', TERMINATING],
+])('an agent starts %s, but not without the permission to delete', async (_, cause) => {
+  forbidding(403, cause);
   expect(await agent().probe()).toEqual({ ok: true, value: undefined });
   world.api.may = ({ verb }) => verb !== 'delete';
   expect(await agent().probe()).toMatchObject({ error: { code: 'no-permission' } });

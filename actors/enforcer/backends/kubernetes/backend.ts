@@ -18,7 +18,7 @@ import {
 } from '../backend.ts';
 import { type PolicyApi, policyApi } from './api.ts';
 import { type Connection, type ConnectionOptions, connect } from './connection.ts';
-import { isOutage, isOverQuota, isRefusal } from './faults.ts';
+import { isOutage, isRefusal, takesNoMore } from './faults.ts';
 import { type Ground, surveyGround } from './ground.ts';
 import { type Body, blocksIn, type Group, openBody, type Site } from './objects.ts';
 import { type Wish, wishOf } from './refusals.ts';
@@ -321,8 +321,8 @@ const probe = async (held: Held): Promise<Result<void, Fault>> => {
     const { name, namespace } = open.metadata;
     const over = view.value.own.get(namespace)?.find((seen) => seen.name === name);
     const tried = await api.apply(open, { dryRun: true, over });
-    // A full quota must not keep the agent from starting, because only a running agent ends policies.
-    if (!tried.ok && !isOverQuota(tried.error)) {
+    // A namespace that is full or being deleted must not keep the agent from starting, because only a running agent ends policies.
+    if (!tried.ok && !takesNoMore(tried.error)) {
       const isAbsent = tried.error.status === 404;
       const remedy = `namespace ${namespace} is not there: make it, or take it out of kubernetes.namespaces`;
       return err(isAbsent ? { code: 'rejected', reason: remedy } : tried.error);

@@ -74,9 +74,9 @@ const REFUSALS: ReadonlySet<FaultCode> = new Set(['rejected', 'no-permission', '
 export const isRefusal = (fault: Fault | ApiFault): boolean =>
   REFUSALS.has(fault.code) || ('status' in fault && fault.status === 500);
 
-/** Whether a ResourceQuota has no room. The server checks that after the permissions. */
-export const isOverQuota = ({ status, reason }: ApiFault): boolean =>
-  status === 403 && reason.includes(': exceeded quota: ');
+/** Whether a namespace takes no new object, because its quota is full or it is being deleted. The server checks permissions first. */
+export const takesNoMore = ({ status, reason }: ApiFault): boolean =>
+  status === 403 && /: exceeded quota: | because it is being terminated/.test(reason);
 
 /** Whether the server is silent or out of reach, so that a call about another namespace would fail too, and take as long. */
 export const isOutage = (fault: Fault | ApiFault): boolean =>
