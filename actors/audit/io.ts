@@ -14,12 +14,17 @@ import { openLogFile } from './log-file.ts';
 import { LISTED_MAX, newest } from './reading.ts';
 import { signedLine } from './signed-line.ts';
 
+const DISPLACED =
+  'another program has changed or removed the newest file of the audit log: the log continues in a new file, and audit verify says whether entries are missing';
+
 const keyFile = (dataDir: string, key: string): string =>
   isAbsolute(key) ? key : join(dataDir, 'keys', key);
 
 export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
   const keys = readPrivateKey(keyFile(port.node.dataDir, config.key));
-  const log = await openLogFile(port.dataDir, config, keys, crypto);
+  const log = await openLogFile(port.dataDir, config, keys, crypto, (file) =>
+    port.log('warn', DISPLACED, { file }),
+  );
   const deliver = (message: Self): void => {
     // Each command has one result and few run at a time, so a full mailbox here is a bug rather than overload.
     if (!port.deliver(message))

@@ -3,9 +3,19 @@
  * the disk. A line that a crash has cut short was acknowledged to nobody, and is taken away at the next start.
  */
 import { lstatSync } from 'node:fs';
-import { type FileHandle, mkdir, open, readdir, readFile, rm, truncate } from 'node:fs/promises';
+import {
+  type FileHandle,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  rm,
+  stat,
+  truncate,
+} from 'node:fs/promises';
 import { join } from 'node:path';
 import { diskFault } from '#native/disk.ts';
+import { codeOf } from '#native/disk-refusal.ts';
 import type { Crypto, KeyPair } from '#proto/crypto.ts';
 import type { AuditConfig } from './config.ts';
 import { BEGINNING, type Entry, hashOf, sealed } from './entry.ts';
@@ -70,6 +80,8 @@ type End = {
   handle?: FileHandle;
   /** Whether a failed write may have left data behind `bytes`. */
   hasLeftover?: boolean;
+  /** Whether somebody else has changed the last file, so that the log continues in a new one. */
+  isDisplaced?: boolean;
 };
 
 type Found = End & Pick<LogFile, 'lastSeq' | 'tornBytes'>;
@@ -99,7 +111,21 @@ const flushFolder = async (folder: string): Promise<void> => {
   await handle.sync().finally(() => handle.close());
 };
 
-/** The file for an entry: the last one, or a new one where that is full. */
+/**
+ * Whether the last file is still under its name, and as it was left. After a restore or logrotate the handle leads to a file that
+ * nobody reads, or the name no longer tells the number of the first entry.
+ */
+const isInPlace = async (file: string, { handle, bytes, hasLeftover }: End): Promise<boolean> => {
+  try {
+    const [named, held] = await Promise.all([stat(file), handle?.stat()]);
+    return named.ino === (held ?? named).ino && (named.size === bytes || hasLeftover === true);
+  } catch (fault) {
+    // Other faults say nothing about the file, and the write reports those that matter.
+    return codeOf(fault as Error) !== 'ENOENT';
+  }
+};
+
+/** The file for an entry: the last one, or a new one where that is full or displaced. */
 const fileFor = async (
   firstSeq: number,
   end: End,
@@ -107,18 +133,20 @@ const fileFor = async (
   fileBytesMax: number,
 ): Promise<FileHandle> => {
   const last = end.segments.at(-1);
-  if (last !== undefined && end.bytes < fileBytesMax) {
+  if (last !== undefined && end.bytes < fileBytesMax && end.isDisplaced !== true) {
     end.handle ??= await open(last.file, 'a', PRIVATE);
     return end.handle;
   }
   const file = join(folder, `${String(firstSeq).padStart(12, '0')}.jsonl`);
+  if (end.isDisplaced === true) await mkdir(folder, { recursive: true, mode: 0o700 });
   const next = await open(file, 'a', PRIVATE);
   await next.truncate(0); // A failed attempt may have left data behind.
   await flushFolder(folder);
   await end.handle?.close();
   end.handle = next;
   end.bytes = 0;
-  end.segments = [...end.segments, { file, firstSeq }];
+  end.isDisplaced = false;
+  end.segments = [...end.segments.filter((one) => one.file !== file), { file, firstSeq }];
   return next;
 };
 
@@ -165,11 +193,13 @@ const surplusIn = async (
   return { seq: next!.firstSeq - 1, hash: hashOf(read.lines.at(-1) ?? '', crypto) };
 };
 
+/** `onDisplaced` is told of a last file that somebody has replaced, moved, deleted or changed in length. */
 export const openLogFile = async (
   folder: string,
   { fileBytesMax, filesMax }: Pick<AuditConfig, 'fileBytesMax' | 'filesMax'>,
   keys: KeyPair,
   crypto: Crypto,
+  onDisplaced?: (file: string) => void,
 ): Promise<LogFile> => {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const end = await endOf(folder, crypto);
@@ -183,6 +213,11 @@ export const openLogFile = async (
         hash = hashOf(line, crypto);
         return line;
       });
+      const last = end.segments.at(-1);
+      if (last !== undefined && end.isDisplaced !== true && !(await isInPlace(last.file, end))) {
+        end.isDisplaced = true;
+        onDisplaced?.(last.file);
+      }
       try {
         await write(lines, end, await fileFor(entries[0]!.seq, end, folder, fileBytesMax));
       } catch (fault) {

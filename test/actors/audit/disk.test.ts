@@ -1,7 +1,16 @@
 /** The audit log on a disk that is damaged or refuses, and with several things under way at once. */
 
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeEach, expect, test, vi } from 'vitest';
@@ -11,7 +20,7 @@ import { entryOf, hashOf } from '#actors/audit/entry.ts';
 import { inboxOf, lettersIn, post } from '#actors/audit/inbox.ts';
 import { io } from '#actors/audit/io.ts';
 import { openInbox } from '#actors/audit/letters.ts';
-import { linesIn, segmentsIn } from '#actors/audit/log-file.ts';
+import { linesIn, openLogFile, segmentsIn } from '#actors/audit/log-file.ts';
 import { newest } from '#actors/audit/reading.ts';
 import { signedLine } from '#actors/audit/signed-line.ts';
 import { crypto } from '#native/crypto.ts';
@@ -92,6 +101,35 @@ test('an entry is in the log once, though the disk failed both to flush it and t
   const { lines } = await linesIn(path.join(folder, '000000000001.jsonl'));
   expect(lines.map((line) => JSON.parse(line).seq)).toEqual([1, 2, 3]);
 });
+
+test.for<[string, (file: string) => void, number[]]>([
+  [
+    'replaced by a copy',
+    (file) => {
+      copyFileSync(file, `${file}.1`);
+      renameSync(`${file}.1`, file);
+    },
+    [4, 3, 2, 1],
+  ],
+  ['moved away', (file) => renameSync(file, `${file}.1`), [4, 3]],
+  ['emptied', (file) => truncateSync(file), [4, 3]],
+  ['deleted with its folder', () => rmSync(folder, { recursive: true }), [4, 3]],
+])(
+  'later entries are kept under their numbers if the open file is %s',
+  async ([, change, kept]) => {
+    const told: string[] = [];
+    const file = path.join(folder, '000000000001.jsonl');
+    const log = await openLogFile(folder, SMALL, keys.detector, crypto, (one) => told.push(one));
+    await writeEntries(log, 1, 2);
+    change(file);
+    await writeEntries(log, 3, 2);
+    await log.close();
+    const all = { who: '', via: '', action: '', target: '', outcome: '', before: 0, limit: 9 };
+    expect((await newest(folder, all)).map(({ seq }) => seq)).toEqual(kept);
+    expect((await openLog(folder)).lastSeq).toBe(4);
+    expect(told).toEqual([file]);
+  },
+);
 
 const begun = () => newIntervention({ who: 'ada', action: 'panic', target: '' }, Date.now());
 
