@@ -205,6 +205,7 @@ const written = (
     state.waiting.push({ deed, forgets: surplus.seq });
   }
   write(state, fx, atMs);
+  fx.gauge('waiting', state.waiting.length);
 };
 
 /** Logs a failed write and retries it later, so that no action is blocked by the disk. */
@@ -215,6 +216,7 @@ const refused = (state: State, detail: string, fx: Fx): void => {
   state.fault = detail;
   state.waiting = [...state.writing, ...state.waiting];
   state.writing = [];
+  fx.gauge('waiting', state.waiting.length);
   if (state.isEnding) return fx.stop('normal');
   state.isPausing = true;
   fx.after(RETRY_MS, { kind: 'retry' }, 'retry');

@@ -3,6 +3,7 @@ import { config } from '#actors/audit/config.ts';
 import { type Commands, core, type Self, type State } from '#actors/audit/core.ts';
 import type { Deed, Entry } from '#actors/audit/entry.ts';
 import { DROPPED, INTERRUPTED } from '#actors/audit/protocol.ts';
+import { recorder } from '#runtime/recorder.ts';
 import { coreDriver, type Driver, drained } from '#test/kit/actors/core-driver.ts';
 import { deed } from './deeds.ts';
 
@@ -77,6 +78,19 @@ test('nobody is told that an entry is written while the disk takes none, and non
     { to: 'a', seq: 2 },
     { to: 'b', seq: 3 },
   ]);
+});
+
+test('the gauge of waiting entries rises with the first that the disk refuses, and falls when it is written', () => {
+  const disk = begin();
+  const fx = recorder<Self, Commands>(true);
+  const gaugeAfter = (...messages: Self[]) => {
+    for (const message of messages) core.step(disk.state, message, fx, 0);
+    return fx.take().findLast(({ effect, name }) => effect === 'gauge' && name === 'waiting')
+      ?.value;
+  };
+  const entry: Self = { kind: 'record', replyTo: 'a' as never, ...deed() };
+  expect(gaugeAfter(entry, { kind: 'refused', detail: 'the disk is full' })).toBe(1);
+  expect(gaugeAfter({ kind: 'retry' }, { kind: 'written', surplus: undefined, head: '' })).toBe(0);
 });
 
 test('of what has no room while the disk is full an entry tells how many are missing', () => {
