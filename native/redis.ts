@@ -39,6 +39,9 @@ const CONNECT_MS = 5_000;
 /** Hosted servers and proxies close a connection that has been idle for a minute or a few, which would be reported as an outage. */
 const PING_MS = 30_000;
 
+/** A connection to a replica is replaced at most this often. */
+const RENEW_MS = 5_000;
+
 const CUT = [/closed|ECONNRESET|EPIPE|offline/i, 'the connection was cut: it went away'] as const;
 
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
@@ -52,6 +55,14 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/NOAUTH/, 'it asks for a password: give passwordFile'],
   [/NOPERM/, 'the user lacks a right: allow its commands and keys in the ACL of Redis'],
   [/READONLY/, 'it is a replica: give the URL of the primary'],
+  [
+    /CROSSSLOT|MOVED/,
+    'it is a Redis Cluster, which is not supported: use one without cluster mode',
+  ],
+  [
+    /WRONGTYPE/,
+    'another program has written one of the keys: delete that key, or use another database',
+  ],
   [/OOM/, 'its memory is full: raise maxmemory'],
   [/MISCONF/, 'it cannot write to its disk: make room there'],
   [/LOADING/, 'it is still loading: it will be tried again'],
@@ -78,8 +89,15 @@ const placeOf = (url: string): string => {
   return `Redis at ${hostname}:${port || '6379'}${pathname === '/' ? '' : pathname}`;
 };
 
+/** The error of a transaction only counts the commands that have failed, so the first of those is taken. */
+const causeOf = (fault: unknown): unknown =>
+  fault instanceof Error && 'replies' in fault && Array.isArray(fault.replies)
+    ? (fault.replies.find((reply) => reply instanceof Error) ?? fault)
+    : fault;
+
 /** Describes an error in one sentence: the server, the error message and the remedy. */
-export const explainRedis = (fault: unknown, url: string): string => {
+export const explainRedis = (thrown: unknown, url: string): string => {
+  const fault = causeOf(thrown);
   const code = fault instanceof Error && 'code' in fault ? String(fault.code) : '';
   const text = fault instanceof Error ? fault.message : String(fault);
   const said = text.includes(code) ? text : `${code} ${text}`.trim();
@@ -187,6 +205,39 @@ const within = async <T>(
   }
 };
 
+/**
+ * A failover may turn the primary into a replica without closing its connections, and only a new one reaches the new primary. That
+ * is no outage, because the caller reports the refused write.
+ */
+const replicaLeaver = (client: Client, connect: () => void) => {
+  let leftAtMs = -Infinity;
+  return (fault: unknown): never => {
+    if (/READONLY/.test(String(causeOf(fault))) && performance.now() - leftAtMs >= RENEW_MS) {
+      leftAtMs = performance.now();
+      // The caller sees the refusal first, while the link is still up.
+      setImmediate(() => {
+        if (!client.isReady) return;
+        client.destroy();
+        connect();
+      });
+    }
+    throw fault;
+  };
+};
+
+/** Returns a check for each new connection, which calls `warn` if Redis evicts keys by another policy than at the last check. */
+export const evictionCheck = (warn: (policy: string) => void) => {
+  let known = 'noeviction';
+  return async (link: RedisLink): Promise<void> => {
+    // The user need not have the right to ask, and the writes report any other failure.
+    const memory = String(await link.run((redis) => redis.info('memory')).catch(() => ''));
+    const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1];
+    if (policy === undefined || policy === known || /^maxmemory:0\s/m.test(memory)) return;
+    known = policy;
+    if (policy !== 'noeviction') warn(policy);
+  };
+};
+
 /** Connects in the background, and reconnects until it is closed. Rejects if the URL is invalid, or a password or certificate file is unreadable. */
 export const openRedis = async (
   place: RedisPlace,
@@ -214,6 +265,7 @@ export const openRedis = async (
     listener.onUp();
   });
   const connect = (): void => void client.connect().catch(down);
+  const leaveReplica = replicaLeaver(client, connect);
   let pausing: NodeJS.Timeout | undefined;
   /**
    * After a failover or behind a firewall that has forgotten it, a connection stays silent, and the kernel needs a quarter of an hour
@@ -237,7 +289,7 @@ export const openRedis = async (
     isUp: () => client.isReady,
     run: async (work) => {
       if (!client.isReady) throw new Error('Redis is away');
-      return await within(work(client), deadlineMs, (fault) => {
+      return await within(work(client).catch(leaveReplica), deadlineMs, (fault) => {
         if (client.isReady) replace(fault);
       });
     },

@@ -4,7 +4,7 @@
  * it has lost writes.
  */
 import { randomUUID } from 'node:crypto';
-import { explainRedis, openRedis, type RedisLink } from '#native/redis.ts';
+import { evictionCheck, explainRedis, openRedis, type RedisLink } from '#native/redis.ts';
 import type { Store } from '#native/store.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import type { RedisSettings } from './config.ts';
@@ -123,15 +123,8 @@ const checkBatches = async (mirror: Mirror): Promise<void> => {
 };
 
 /** Evicted keys leave no trace in the mark, so the operator is told beforehand. */
-const warnOfEviction = async (link: RedisLink, port: IoPort<Self>): Promise<void> => {
-  // The user need not have the right to ask, and the writes report any other failure.
-  const memory = String(await link.run((redis) => redis.info('memory')).catch(() => ''));
-  const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1] ?? 'noeviction';
-  if (policy === 'noeviction' || /^maxmemory:0\s/m.test(memory)) return;
-  const text =
-    'Redis evicts keys when it is full, and those stay missing: set its maxmemory-policy to noeviction';
-  port.log('warn', text, { policy });
-};
+const EVICTS =
+  'Redis evicts keys when it is full, and those stay missing: set its maxmemory-policy to noeviction';
 
 /** Writes the anomalies in one idempotent Redis transaction. */
 const writeAnomalies = (mirror: Mirror, anomalies: readonly Anomaly[]) =>
@@ -311,10 +304,11 @@ export const openMirror = async (
     return { due: () => undefined, flush: () => undefined, close: () => Promise.resolve() };
   }
   port.gauge('redis_connected', 0);
+  const checkEviction = evictionCheck((policy) => port.log('warn', EVICTS, { policy }));
   const link = await openRedis(settings, DEADLINE_MS, {
     onUp: () => {
       port.gauge('redis_connected', 1);
-      void warnOfEviction(link, port);
+      void checkEviction(link);
       flusher.anew();
     },
     onDown: (reason) => {

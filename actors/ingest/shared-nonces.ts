@@ -4,7 +4,7 @@
  * the chain. While Redis cannot be reached, each process relies on its own memory and on the chain,
  * and writes what it has admitted when Redis is back.
  */
-import { explainRedis, openRedis, type RedisLink } from '#native/redis.ts';
+import { evictionCheck, explainRedis, openRedis, type RedisLink } from '#native/redis.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import type { IngestConfig } from './config.ts';
 import type { SeenNonce } from './nonces.ts';
@@ -15,6 +15,8 @@ const DEADLINE_MS = 500;
 /** At most this many claims wait while Redis is unreachable. Beyond that, the oldest are dropped. */
 const LATE_MAX = 100_000;
 const LATE_BATCH = 1_000;
+const EVICTS =
+  'Redis evicts keys when it is full, and those nonces are no longer shared: set its maxmemory-policy to noeviction';
 
 export type SharedNonces = {
   /**
@@ -121,9 +123,11 @@ export const openSharedNonces = async (
     said = '';
     port.log('info', 'nonces are shared through Redis', { told });
   };
+  const checkEviction = evictionCheck((policy) => port.log('warn', EVICTS, { policy }));
   const link = await openRedis(config.redis, DEADLINE_MS, {
     onUp: () => {
       port.gauge('redis_connected', 1);
+      void checkEviction(link);
       catchUp().catch(failed);
     },
     onDown: (reason) => {

@@ -277,6 +277,39 @@ test.skipIf(!hasRedis)(
   },
 );
 
+test.skipIf(!hasRedis)(
+  'a command that fails within a transaction is named with its cause (needs redis-server)',
+  async () => {
+    const server = await redisServer(false);
+    onTestFinished(server.close);
+    await server.send('SET', 'anomaly:taken', 'by another program');
+    const life = await lifecycle({
+      url: server.url.replace('//', `//:${encodeURIComponent(server.password)}@`),
+    });
+    onTestFinished(life.close);
+    life.put('taken');
+    await expect.poll(life.text).toMatch(/WRONGTYPE .*another program/);
+  },
+);
+
+test.skipIf(!hasRedis)(
+  'ingest warns of a Redis that evicts nonces, once for all its connections (needs redis-server)',
+  async () => {
+    const more = ['--maxmemory', '1gb', '--maxmemory-policy', 'volatile-lru'];
+    const server = await redisServer(false, { more });
+    onTestFinished(server.close);
+    const shared = await nonces({
+      url: server.url.replace('//', `//:${encodeURIComponent(server.password)}@`),
+    });
+    onTestFinished(shared.close);
+    await expect.poll(shared.text).toMatch(/maxmemory-policy/);
+    await server.send('CLIENT', 'KILL', 'TYPE', 'normal');
+    await expect.poll(shared.text).toMatch(/unreachable.*nonces are shared/s);
+    await shared.claim('behind the question for the policy');
+    expect(shared.text().match(/maxmemory-policy/g)).toHaveLength(1);
+  },
+);
+
 test.skipIf(!hasRedis || !hasIpv6)(
   'a Redis at an IPv6 address is reached (needs redis-server and IPv6)',
   async () => {

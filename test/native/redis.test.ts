@@ -44,6 +44,37 @@ test('a connection that is accepted and never answered is named and replaced', a
   expect(link.isUp()).toBe(true);
 });
 
+/** Greets the client, and answers each SET with `reply`. */
+const answer = (socket: Socket, reply: string): Socket =>
+  socket.on('data', (commands) => {
+    for (const [, name] of String(commands).matchAll(/^\*\d+\r\n\$\d+\r\n(\w+)/gm)) {
+      socket.write(name === 'SET' ? `${reply}\r\n` : '+OK\r\n');
+    }
+  });
+
+test('a connection to a primary that has become a replica is replaced, but not at every write', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { link, said, first, next, up } = await linked();
+  const READONLY = "-READONLY You can't write against a read only replica.";
+  const write = () => link.run((redis) => redis.set('a', 'b'));
+  const refusedThen = async (old: Socket, reply: string): Promise<Socket> => {
+    const coming = next();
+    await expect(write()).rejects.toThrow('READONLY');
+    await expect.poll(() => old.closed).toBe(true);
+    const socket = answer(await coming, reply);
+    await expect.poll(link.isUp).toBe(true);
+    return socket;
+  };
+  const demoted = answer(await first, READONLY);
+  await up;
+  const stillReplica = await refusedThen(demoted, READONLY);
+  for (let k = 0; k < 3; k++) await expect(write()).rejects.toThrow('READONLY');
+  vi.advanceTimersByTime(5000);
+  await refusedThen(stillReplica, '+OK');
+  expect([await write(), said]).toEqual(['OK', []]);
+});
+
 test('a link that is closed while it connects leaves no connection behind', async () => {
   const { link, first } = await linked();
   link.close();
