@@ -94,7 +94,8 @@ const endOf = async (folder: string, crypto: Crypto): Promise<Found> => {
     const { lines, tornBytes } = await linesIn(last.file);
     torn += tornBytes;
     if (lines.length > 0) {
-      const bytes = lines.reduce((sum, line) => sum + Buffer.byteLength(line) + 1, 0);
+      // A damaged byte takes more room once it is decoded, so the lines do not tell the length.
+      const bytes = (await stat(last.file)).size - tornBytes;
       if (tornBytes > 0) await truncate(last.file, bytes);
       const lastSeq = last.firstSeq + lines.length - 1;
       return { segments, lastSeq, tornBytes: torn, bytes, hash: hashOf(lines.at(-1)!, crypto) };
@@ -112,13 +113,21 @@ const flushFolder = async (folder: string): Promise<void> => {
 };
 
 /**
- * Whether the last file is still under its name, and as it was left. After a restore or logrotate the handle leads to a file that
- * nobody reads, or the name no longer tells the number of the first entry.
+ * Whether the last file can be continued under its name. After a restore or logrotate the handle leads to a file that nobody reads, or
+ * the name no longer tells the number of the first entry.
  */
-const isInPlace = async (file: string, { handle, bytes, hasLeftover }: End): Promise<boolean> => {
+const regain = async (file: string, end: End): Promise<boolean> => {
+  const { handle, bytes, hasLeftover } = end;
   try {
     const [named, held] = await Promise.all([stat(file), handle?.stat()]);
-    return named.ino === (held ?? named).ino && (named.size === bytes || hasLeftover === true);
+    if (named.ino === (held ?? named).ino) return named.size === bytes || hasLeftover === true;
+    if (named.size !== bytes) return false;
+    // A sync tool or changing inode numbers may show a whole copy at every write. A new file each time would rotate the log away.
+    const copy = await open(file, 'a', PRIVATE).catch(() => undefined);
+    if (copy === undefined) return false;
+    end.handle = copy;
+    await handle?.close();
+    return true;
   } catch (fault) {
     // Other faults say nothing about the file, and the write reports those that matter.
     return codeOf(fault as Error) !== 'ENOENT';
@@ -140,11 +149,11 @@ const fileFor = async (
   const file = join(folder, `${String(firstSeq).padStart(12, '0')}.jsonl`);
   if (end.isDisplaced === true) await mkdir(folder, { recursive: true, mode: 0o700 });
   const next = await open(file, 'a', PRIVATE);
-  await next.truncate(0); // A failed attempt may have left data behind.
+  const { size } = await next.stat(); // A restore may have brought a file of this name.
   await flushFolder(folder);
   await end.handle?.close();
   end.handle = next;
-  end.bytes = 0;
+  end.bytes = size;
   end.isDisplaced = false;
   end.segments = [...end.segments.filter((one) => one.file !== file), { file, firstSeq }];
   return next;
@@ -193,7 +202,7 @@ const surplusIn = async (
   return { seq: next!.firstSeq - 1, hash: hashOf(read.lines.at(-1) ?? '', crypto) };
 };
 
-/** `onDisplaced` is told of a last file that somebody has replaced, moved, deleted or changed in length. */
+/** `onDisplaced` is told of a last file that somebody has moved, deleted or changed in length. */
 export const openLogFile = async (
   folder: string,
   { fileBytesMax, filesMax }: Pick<AuditConfig, 'fileBytesMax' | 'filesMax'>,
@@ -214,7 +223,7 @@ export const openLogFile = async (
         return line;
       });
       const last = end.segments.at(-1);
-      if (last !== undefined && end.isDisplaced !== true && !(await isInPlace(last.file, end))) {
+      if (last !== undefined && end.isDisplaced !== true && !(await regain(last.file, end))) {
         end.isDisplaced = true;
         onDisplaced?.(last.file);
       }

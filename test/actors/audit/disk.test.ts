@@ -2,7 +2,7 @@
 
 import { generateKeyPairSync } from 'node:crypto';
 import {
-  copyFileSync,
+  appendFileSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -102,14 +102,17 @@ test('an entry is in the log once, though the disk failed both to flush it and t
   expect(lines.map((line) => JSON.parse(line).seq)).toEqual([1, 2, 3]);
 });
 
+/** Puts a copy of the file, or of its first bytes, in its place. */
+const replace = (file: string, bytes?: number): void => {
+  writeFileSync(`${file}.1`, readFileSync(file).subarray(0, bytes));
+  renameSync(`${file}.1`, file);
+};
+
 test.for<[string, (file: string) => void, number[]]>([
   [
-    'replaced by a copy',
-    (file) => {
-      copyFileSync(file, `${file}.1`);
-      renameSync(`${file}.1`, file);
-    },
-    [4, 3, 2, 1],
+    'replaced by an older copy',
+    (file) => replace(file, readFileSync(file).indexOf('\n') + 1),
+    [4, 3, 1],
   ],
   ['moved away', (file) => renameSync(file, `${file}.1`), [4, 3]],
   ['emptied', (file) => truncateSync(file), [4, 3]],
@@ -130,6 +133,44 @@ test.for<[string, (file: string) => void, number[]]>([
     expect(told).toEqual([file]);
   },
 );
+
+test('a file that is replaced by an equal copy is continued, so that no old one is rotated away', async () => {
+  const told = vi.fn();
+  const log = await openLogFile(folder, SMALL, keys.detector, crypto, told);
+  for (let seq = 1; seq <= 4; seq++) {
+    await writeEntries(log, seq, 1);
+    replace((await segmentsIn(folder)).at(-1)!.file);
+  }
+  await log.close();
+  expect([await log.surplus(), told.mock.calls]).toEqual([undefined, []]);
+  expect((await linesIn(path.join(folder, '000000000001.jsonl'))).lines).toHaveLength(4);
+});
+
+test('a restored file keeps its entries if the log continues under its name', async () => {
+  const log = await openLog(folder);
+  await writeEntries(log, 1, 2);
+  const restored = path.join(folder, '000000000003.jsonl');
+  rmSync(path.join(folder, '000000000001.jsonl'));
+  writeFileSync(restored, 'from the backup\n');
+  await writeEntries(log, 3, 2);
+  await log.close();
+  expect(readFileSync(restored, 'utf8')).toMatch(/^from the backup\n.*"seq":3.*\n.*"seq":4.*\n$/);
+});
+
+test('a damaged byte and a torn line at the start do not pass for the work of another program', async () => {
+  const file = path.join(folder, '000000000001.jsonl');
+  mkdirSync(folder);
+  writeFileSync(file, Buffer.from([0xff, 0x0a]));
+  const told = vi.fn();
+  for (const [k, torn] of ['', '{"who":"é'].entries()) {
+    appendFileSync(file, torn);
+    const log = await openLogFile(folder, SMALL, keys.detector, crypto, told);
+    await writeEntries(log, k + 2, 1);
+    await log.close();
+  }
+  expect(told.mock.calls).toEqual([]);
+  expect((await linesIn(file)).lines.slice(1).map((line) => JSON.parse(line).seq)).toEqual([2, 3]);
+});
 
 const begun = () => newIntervention({ who: 'ada', action: 'panic', target: '' }, Date.now());
 
