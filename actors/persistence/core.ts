@@ -30,10 +30,12 @@ const RENEWALS = 3;
 /** The number of blocks that are not in SQL yet, based on the last known head. */
 const lagOf = ({ head, height }: State): number => Math.max(0, head - Math.max(0, height));
 
+const WAITS = 'waits for its database; the log says why';
+
 /** Until the database has opened, `waitFor` says what happens. */
-const roleOf = ({ height, connected, holds }: State): string => {
+const roleOf = ({ height, connected, hasLeaseFailed, holds }: State): string => {
   if (height < 0) return '';
-  if (!connected) return 'waits for its database; the log says why';
+  if (!connected || hasLeaseFailed) return WAITS;
   return holds ? 'writes' : 'compares';
 };
 
@@ -43,7 +45,11 @@ const showLevels = (state: State, fx: Fx): void => {
   fx.gauge('connected', state.connected ? 1 : 0);
   fx.gauge('holds_lease', state.holds ? 1 : 0);
   const role = roleOf(state);
-  if (role !== state.role) fx.signal({ kind: 'fact', name: 'projector', value: role });
+  if (role === state.role) return;
+  fx.signal({ kind: 'fact', name: 'projector', value: role });
+  // The text form of `status` leaves the role out, and lists limitations.
+  if (role === WAITS || state.role === WAITS)
+    fx.signal({ kind: 'fact', name: 'limitations', value: role === WAITS ? WAITS : '' });
   state.role = role;
 };
 
@@ -121,6 +127,7 @@ const stand = (state: State, standing: Standing, fx: Fx): void => {
   const held = state.holds;
   if (held && !standing.holds) fencedOut(state, fx);
   state.holds = standing.holds;
+  state.hasLeaseFailed = false;
   leaseLater(state, fx);
   showLevels(state, fx);
   if (!standing.holds || held || isDrained(state)) return;
@@ -257,6 +264,8 @@ const step = (state: State, message: Self, fx: Fx): void => {
     case 'lease':
       return stand(state, message, fx);
     case 'leaseKept':
+      state.hasLeaseFailed = message.hasFailed === true;
+      showLevels(state, fx);
       return leaseLater(state, fx);
     case 'leaseDue':
       return fx.io('lease', null);
@@ -329,6 +338,7 @@ export const core: Core<PersistenceConfig, State, Self, Commands> = {
     isDoubted: false,
     connected: false,
     holds: false,
+    hasLeaseFailed: false,
     role: '',
     failures: 0,
     drainTo: -1,

@@ -289,6 +289,7 @@ const lease = async (session: Session): Promise<void> => {
       const { reason } = message;
       if (reason !== said) session.port.log('warn', LEASE_FAILS, { reason });
       session.leaseFault = reason;
+      return session.deliver({ kind: 'leaseKept', hasFailed: true });
     }
     const lost: Self = { kind: 'lease', holds: false, height: 0, hasAcks: true };
     session.deliver(message.kind === 'fenced' ? lost : { kind: 'leaseKept' });

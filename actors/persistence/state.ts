@@ -24,8 +24,8 @@ export type Self =
       readonly validators: readonly string[];
     } & Standing)
   | ({ readonly kind: 'lease' } & Standing)
-  /** The lease was renewed, or the outcome is unknown until the next attempt. */
-  | { readonly kind: 'leaseKept' }
+  /** The lease was renewed, or the outcome is unknown until the next attempt. `hasFailed`: the database is at fault. */
+  | { readonly kind: 'leaseKept'; readonly hasFailed?: true }
   | { readonly kind: 'fenced' }
   | { readonly kind: 'leaseDue' }
   /** `all`: SQL has all of these blocks; `height` is 0 where it has none. */
@@ -95,6 +95,8 @@ export type State = {
   connected: boolean;
   /** Whether this projector holds the lease and therefore writes. */
   holds: boolean;
+  /** Whether the last attempt to take or renew the lease failed. While no block is due, nothing else shows an outage. */
+  hasLeaseFailed: boolean;
   /** What `status` shows of the projector. */
   role: string;
   failures: number;

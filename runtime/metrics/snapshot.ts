@@ -140,7 +140,7 @@ export const stateRootsOf = (tree: TreeNode): { readonly [validator: string]: st
 export const brakesOf = (tree: TreeNode): { readonly [agent: string]: string } =>
   Object.fromEntries(Object.entries(factsOf(tree, 'brake')).filter(([, why]) => why !== ''));
 
-/** What agents of this node cannot see or enforce on their hosts. Empty where there is nothing of the kind. */
+/** What actors of this node cannot do, such as what an agent cannot enforce on its host. Empty where there is nothing of the kind. */
 export const limitationsOf = (tree: TreeNode): { readonly [agent: string]: string } =>
   Object.fromEntries(
     Object.entries(factsOf(tree, 'limitations')).filter(([, what]) => what !== ''),

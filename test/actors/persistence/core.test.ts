@@ -118,21 +118,24 @@ test.for([
   expect(fx.take().find(({ effect }) => effect === 'log')?.text).toMatch(advice);
 });
 
-test('status says that the database is unavailable, until a block is written again', () => {
+test('status shows the wait for a database that fails at a block or, while idle, at the lease', () => {
   const one = projector();
-  const roles = (message: Self) =>
+  const facts = (message: Self) =>
     one
       .tell(message)
       .map(({ event }) => event as { name?: string; value?: string } | undefined)
-      .flatMap((fact) => (fact?.name === 'projector' ? [fact.value] : []));
-  expect(roles({ kind: 'unavailable', reason: 'refused' })).toEqual([]);
-  expect(roles(opened(0))).toEqual(['writes']);
-  expect(roles(read(5))).toEqual([]);
-  expect(roles({ kind: 'unavailable', reason: 'gone' })).toEqual([
-    'waits for its database; the log says why',
-  ]);
-  expect(roles(projected(5))).toEqual(['writes']);
-  expect(roles({ kind: 'fenced' })).toEqual(['compares']);
+      .flatMap((fact) => (/projector|limitations/.test(fact?.name ?? '') ? [fact!.value] : []));
+  const waits = Array(2).fill('waits for its database; the log says why');
+  expect(facts({ kind: 'unavailable', reason: 'refused' })).toEqual([]);
+  expect(facts(opened(0))).toEqual(['writes']);
+  expect(facts({ kind: 'leaseKept', hasFailed: true })).toEqual(waits);
+  expect(facts({ kind: 'leaseKept' })).toEqual(['writes', '']);
+  expect(facts(read(5))).toEqual([]);
+  expect(facts({ kind: 'unavailable', reason: 'gone' })).toEqual(waits);
+  expect(facts(projected(5))).toEqual(['writes', '']);
+  expect(facts({ kind: 'fenced' })).toEqual(['compares']);
+  expect(facts({ kind: 'leaseKept', hasFailed: true })).toEqual(waits);
+  expect(facts({ kind: 'lease', holds: false, height: 5, hasAcks: true })[0]).toBe('compares');
 });
 
 test('a database that is away is tried again with growing pauses, and the work goes on', () => {

@@ -37,7 +37,7 @@ test('a projector whose database fails just after it took the lease still learns
   await close?.();
   expect(mailbox).toMatchObject([
     { kind: 'opened', holds: false },
-    { kind: 'leaseKept' },
+    { kind: 'leaseKept', hasFailed: true },
     { kind: 'lease', holds: true },
   ]);
 });
