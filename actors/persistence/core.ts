@@ -32,24 +32,25 @@ const lagOf = ({ head, height }: State): number => Math.max(0, head - Math.max(0
 
 const WAITS = 'waits for its database; the log says why';
 
+const isAvailable = ({ connected, hasLeaseFailed }: State): boolean => connected && !hasLeaseFailed;
+
 /** Until the database has opened, `waitFor` says what happens. */
-const roleOf = ({ height, connected, hasLeaseFailed, holds }: State): string => {
-  if (height < 0) return '';
-  if (!connected || hasLeaseFailed) return WAITS;
-  return holds ? 'writes' : 'compares';
+const roleOf = (state: State): string => {
+  if (state.height < 0) return '';
+  if (!isAvailable(state)) return WAITS;
+  return state.holds ? 'writes' : 'compares';
 };
 
 const showLevels = (state: State, fx: Fx): void => {
   fx.gauge('height', Math.max(0, state.height));
   fx.gauge('lag', lagOf(state));
-  fx.gauge('connected', state.connected ? 1 : 0);
+  fx.gauge('connected', isAvailable(state) ? 1 : 0);
   fx.gauge('holds_lease', state.holds ? 1 : 0);
   const role = roleOf(state);
   if (role === state.role) return;
   fx.signal({ kind: 'fact', name: 'projector', value: role });
   // The text form of `status` leaves the role out, and lists limitations.
-  if (role === WAITS || state.role === WAITS)
-    fx.signal({ kind: 'fact', name: 'limitations', value: role === WAITS ? WAITS : '' });
+  fx.signal({ kind: 'fact', name: 'limitations', value: role === WAITS ? WAITS : '' });
   state.role = role;
 };
 
