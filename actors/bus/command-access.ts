@@ -1,6 +1,6 @@
 /** Gives CLI commands access to the bus (`CliIo.bus`). They use the canonical topic names, even if topics are renamed. */
 import { err, ok, type Result } from '#proto/result.ts';
-import type { Bus } from '#runtime/bus/driver.ts';
+import { type Bus, QUOTA_WAIT_MS } from '#runtime/bus/driver.ts';
 import type { Say } from '#runtime/bus/kafka/settings.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { config } from './config.ts';
@@ -46,6 +46,8 @@ export const commandBus = async (
         say: asWarnings(say),
         appended: () => undefined,
         ends: () => undefined,
+        // A command reads whole topics at once, which uses up a quota that suffices for the node.
+        quotaWaitMs: QUOTA_WAIT_MS,
       },
       process.env,
     );

@@ -17,7 +17,7 @@ export type Surroundings = {
   readonly say: Say;
   readonly appended: (topic: string) => void;
   readonly ends: (topic: string, ends: readonly number[]) => void;
-};
+} & Pick<KafkaSettings, 'quotaWaitMs'>;
 
 export const renamed = (config: BusConfig, topic: string): string => config.topics[topic] ?? topic;
 
@@ -28,7 +28,7 @@ const names = (config: BusConfig): string[] => [
 
 export const kafkaSettings = (
   config: KafkaConfig,
-  { now, say, appended, ends }: Surroundings,
+  { now, say, appended, ends, quotaWaitMs = 0 }: Surroundings,
   env: NodeJS.ProcessEnv,
 ): KafkaSettings => ({
   brokers: config.brokers,
@@ -41,7 +41,7 @@ export const kafkaSettings = (
   recordBytesMax: config.recordBytesMax,
   deliveryMs: config.deliveryMs,
   requestMs: config.requestMs,
-  ...{ now, say, appended, ends },
+  ...{ now, say, appended, ends, quotaWaitMs },
 });
 
 const embedded = (config: EmbeddedConfig, { file, now, say, ends }: Surroundings): Driver =>

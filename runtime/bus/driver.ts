@@ -36,6 +36,9 @@ export type RecordAt =
 /** A fetch stops after the record that brings it to this size. */
 export const FETCH_BYTES_MAX = 4 << 20;
 
+/** How long a reader without a deadline waits for a broker's quota. Brokers measure it over eleven seconds by default. */
+export const QUOTA_WAIT_MS = 30_000;
+
 /**
  * The group of a command that only looks at a topic. It never commits, so the embedded bus keeps no records for it. The name may be in
  * the access lists of a broker.

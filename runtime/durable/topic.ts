@@ -10,7 +10,7 @@ import { pause } from '#native/pause.ts';
 import { unreachable } from '#proto/result.ts';
 import type { IoPort } from '../actor.ts';
 import { blob, f64, list, str, struct } from '../actor.ts';
-import type { Driver, FetchOutcome } from '../bus/driver.ts';
+import { type Driver, type FetchOutcome, QUOTA_WAIT_MS } from '../bus/driver.ts';
 import { saslOf, tlsOf } from '../bus/kafka/credentials.ts';
 import type { NewTopics } from '../bus/kafka/settings.ts';
 import { BEGINNING } from '../bus/protocol.ts';
@@ -114,6 +114,8 @@ const connect = async (
       closeMs: CLOSE_MS,
       // Senders were told that their letters are safe, and another replica may have them intact.
       waitsAtDamage: true,
+      // A page may use up the quota. If the check that follows it gave up, the same page would be fetched for ever.
+      quotaWaitMs: QUOTA_WAIT_MS,
     },
     ...{ now: port.now, say: port.log, appended, ends: () => {} },
   });

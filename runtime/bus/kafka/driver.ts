@@ -16,11 +16,12 @@ import { type Link, openLink } from './link.ts';
 import { type Marks, openMarks } from './marks.ts';
 import { EARLIEST, LATEST, offsetsOf, reachableOffsetsOf } from './offsets.ts';
 import { openProducer } from './producer.ts';
+import { Throttled } from './quota.ts';
 import { openReader } from './reader.ts';
 import { recordAt } from './record-at.ts';
 import type { KafkaSettings } from './settings.ts';
 import { prepareTopics, topicKeeper } from './topics.ts';
-import { within } from './waiting.ts';
+import { Late, within } from './waiting.ts';
 import { openWatch } from './watch.ts';
 
 const OPEN_MS = 15_000;
@@ -73,27 +74,34 @@ const blameLeaders = async (desk: Desk, topic: string, error: unknown): Promise<
   if (leaders !== undefined && !desk.closed) desk.health.failed(topic, error);
 };
 
-/** Retries the request for up to ANSWER_MS, because a leader or coordinator may just have changed. */
+/**
+ * Retries the request for up to ANSWER_MS, because a leader or coordinator may just have changed. The pauses that a quota demands
+ * extend that time by at most `quotaWaitMs`.
+ */
 const answered = async <T>(
   desk: Desk,
   topic: string,
   ask: (leftMs: number) => Promise<T>,
 ): Promise<T> => {
   const { settings, health, link } = desk;
-  const untilMs = settings.now() + ANSWER_MS;
+  const sinceMs = settings.now();
+  const pausedMs = (): number => Math.max(0, link.throttledUntilMs() - sinceMs);
+  const untilMs = (): number =>
+    sinceMs + ANSWER_MS + Math.min(pausedMs(), settings.quotaWaitMs ?? 0);
   for (;;) {
-    const leftMs = Math.max(1, untilMs - settings.now());
+    const leftMs = Math.max(1, untilMs() - settings.now());
     try {
       const answer = await within(leftMs, settings.brokers.join(', '), ask(leftMs));
       health.worked(CONNECTION);
       health.worked(topic);
       return answer;
-    } catch (error) {
+    } catch (caught) {
+      const error = caught instanceof Late && pausedMs() > 0 ? new Throttled() : caught;
       link.blame(topic, error);
       const isConnection = kafkaTypeOf(error) === '';
       if (!desk.closed) health.failed(isConnection ? CONNECTION : topic, error);
       if (!desk.closed && isConnection) void blameLeaders(desk, topic, error);
-      if (desk.closed || isConnection || settings.now() + AGAIN_MS > untilMs) throw error;
+      if (desk.closed || isConnection || settings.now() + AGAIN_MS > untilMs()) throw error;
       await pause(AGAIN_MS);
     }
   }

@@ -206,7 +206,10 @@ declare module 'kafkajs/src/cluster/connectionPoolBuilder.js' {
     readonly reauthenticationThreshold: number;
     /** Gets the events of all connections. `broker` is `host:port`. */
     readonly instrumentationEmitter: {
-      readonly emit: (event: string, about: { readonly broker: string }) => void;
+      readonly emit: (
+        event: string,
+        about: { readonly broker: string; readonly pauseMs?: number },
+      ) => void;
     };
   }) => Builder;
   export default build;
@@ -233,7 +236,12 @@ declare module 'kafkajs/src/network/requestQueue/index.js' {
     throttleCheckTimeoutId: NodeJS.Timeout | null;
     readonly throttledUntil: number;
     readonly pending: readonly unknown[];
+    readonly broker: string;
+    readonly instrumentationEmitter: {
+      readonly emit: (event: string, about: object) => void;
+    } | null;
     checkPendingRequests(): void;
+    maybeThrottle(pauseMs: number | null | undefined): void;
     destroy(): void;
     rejectAll(error: Error): void;
     scheduleCheckPendingRequests(): void;

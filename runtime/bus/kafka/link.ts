@@ -3,12 +3,13 @@
  * coordinates a consumer group. Failed requests are hardly repeated here, because callers have deadlines and ask again.
  */
 import './batches.ts';
-import './mends.ts';
 import type { Broker } from 'kafkajs/src/broker/index.js';
 import BrokerPool from 'kafkajs/src/cluster/brokerPool.js';
 import buildConnections from 'kafkajs/src/cluster/connectionPoolBuilder.js';
 import { createLogger } from 'kafkajs/src/loggers/index.js';
 import { kafkaTypeOf, NO_LEADER } from './faults.ts';
+import { THROTTLED_EVENT } from './mends.ts';
+import { openQuota, type Quota } from './quota.ts';
 import { withIpv6Seeds } from './seeds.ts';
 import type { KafkaSettings, Sasl } from './settings.ts';
 import { CONNECT_MS, openSockets, type Sockets } from './sockets.ts';
@@ -31,6 +32,8 @@ export type Link = {
   readonly controller: () => Promise<Broker>;
   readonly coordinator: (group: string) => Promise<Broker>;
   readonly doubtCoordinator: (group: string) => void;
+  /** When the last pause that a broker's quota has demanded ends, in Unix ms. */
+  readonly throttledUntilMs: () => number;
   readonly close: () => Promise<void>;
 };
 
@@ -51,7 +54,7 @@ const credentialsOf = (sasl: Sasl): Sasl => ({
   },
 });
 
-const poolOf = (settings: KafkaSettings, { make, silence }: Sockets) => {
+const poolOf = (settings: KafkaSettings, { make, silence }: Sockets, quota: Quota) => {
   const { brokers, clientId, tls: ssl, sasl, requestMs } = settings;
   // kafkajs logs errors that it also throws, and details of passwords. The driver logs what matters itself.
   const logger = createLogger({ level: 0, logCreator: () => () => undefined });
@@ -69,7 +72,8 @@ const poolOf = (settings: KafkaSettings, { make, silence }: Sockets) => {
     logger,
     reauthenticationThreshold: 10_000,
     instrumentationEmitter: {
-      emit: (event, { broker }) => {
+      emit: (event, { broker, pauseMs = 0 }) => {
+        if (event === THROTTLED_EVENT) quota.throttled(broker, pauseMs);
         if (event === TIMED_OUT) silence(broker);
       },
     },
@@ -149,7 +153,8 @@ const placesOf = (
 
 export const openLink = (settings: KafkaSettings): Link => {
   const sockets = openSockets(settings);
-  const pool = poolOf(settings, sockets);
+  const quota = openQuota(settings);
+  const pool = poolOf(settings, sockets, quota);
   const turn = inTurn();
   const { known, place, doubt } = placesOf(pool, turn, settings);
   const coordinators = new Map<string, number>();
@@ -161,6 +166,7 @@ export const openLink = (settings: KafkaSettings): Link => {
   };
   return {
     ...{ known, place, doubt, node, any },
+    throttledUntilMs: quota.untilMs,
     blame: (topic, error) => {
       if (hasMoved(error)) doubt(topic);
     },

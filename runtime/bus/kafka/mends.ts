@@ -3,6 +3,7 @@
  *
  * - On Node 24 its request queue sets timers with negative delays, which fire every millisecond (tulios/kafkajs#1751).
  *   Here a timer is set only while a request waits.
+ * - It paused for a broker's quota without telling anybody. Here it emits an event.
  * - Two requests that found a connection closed opened a socket each. When the broker closed the idle one, the connection
  *   in use was closed with it. Here both requests share one attempt to connect.
  * - A disconnection waited first, and then closed whatever socket the connection had by that time, even a new one. Here it
@@ -37,6 +38,14 @@ RequestQueue.prototype.scheduleCheckPendingRequests = function (): void {
     },
     throttledMs > 0 ? throttledMs : LOOK_AGAIN_MS,
   );
+};
+
+export const THROTTLED_EVENT = 'network.throttled';
+const throttle = RequestQueue.prototype.maybeThrottle;
+
+RequestQueue.prototype.maybeThrottle = function (pauseMs): void {
+  throttle.call(this, pauseMs);
+  if (pauseMs) this.instrumentationEmitter?.emit(THROTTLED_EVENT, { broker: this.broker, pauseMs });
 };
 
 /** Each response begins with its size. */

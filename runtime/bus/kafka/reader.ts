@@ -12,6 +12,7 @@ import { kafkaTypeOf, LeaderMissing, NO_LEADER } from './faults.ts';
 import type { Health } from './health.ts';
 import type { Link } from './link.ts';
 import { byLeader, EARLIEST, LATEST, READ_COMMITTED, reachableOffsetsOf } from './offsets.ts';
+import { Throttled } from './quota.ts';
 import type { KafkaSettings } from './settings.ts';
 import { heldAtDamage, type Judged, judged, skipWatch } from './skips.ts';
 import { isPassedOver, stallWatch } from './stalls.ts';
@@ -148,6 +149,7 @@ const fetchAll = async (
   turns: Turns,
 ): Promise<readonly Judged[]> => {
   const found = await fetchFrom(asked, nodeId, partitions, bytesMax);
+  if (found.length === 0) throw new Throttled();
   const passedOver = found.filter((one) => isPassedOver(one, asked.positions));
   if (passedOver.length === 0) return found;
   const next = turns.next(
@@ -202,6 +204,13 @@ const request = async (asked: Asked, turns: Turns): Promise<Answers> => {
   const outOfRange = failures.find((one) => kafkaTypeOf(one) === OUT_OF_RANGE);
   if (outOfRange !== undefined) throw outOfRange;
   if (found.length === 0 && failures.length > 0) throw failures[0];
+  // A page without progress would pass for the end of the topic.
+  const throttled = failures.find((one) => one instanceof Throttled);
+  if (
+    throttled !== undefined &&
+    found.every((one) => one.next === undefined && one.messages.length === 0)
+  )
+    throw throttled;
   for (const failure of failures) link.blame(topic, failure);
   return { found, failure: failures[0] };
 };

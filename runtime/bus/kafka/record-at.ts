@@ -4,6 +4,7 @@ import type { BusPosition } from '../record.ts';
 import { kafkaTypeOf, NO_LEADER } from './faults.ts';
 import type { Link } from './link.ts';
 import { EARLIEST, LATEST, offsetsOf } from './offsets.ts';
+import { Throttled } from './quota.ts';
 import { fetchFrom, OUT_OF_RANGE, recordOf } from './reader.ts';
 
 /** A broker sends the first batch whatever its size, and no further one beyond the limit. */
@@ -20,12 +21,13 @@ export const recordAt = async (
   const asked = { link, topic, positions: new Array<number>(partition + 1).fill(offset) };
   try {
     const [found] = await fetchFrom(asked, leader, [partition], ONE_BATCH_BYTES);
-    const messages = found?.messages ?? [];
+    if (found === undefined) throw new Throttled();
+    const { messages } = found;
     const message = messages.find((one) => Number(one.offset) === offset);
     if (message !== undefined) return { outcome: 'ok', record: recordOf(partition, message) };
     // Compaction keeps each producer's last batch even when it is empty, so the response may contain only that empty batch.
     // A record in a damaged batch is gone as well.
-    const isInside = found !== undefined && Number(found.lastStableOffset) > offset;
+    const isInside = Number(found.lastStableOffset) > offset;
     if (messages.length > 0 || isInside) return { outcome: 'dropped' };
   } catch (error) {
     if (kafkaTypeOf(error) !== OUT_OF_RANGE) throw error;

@@ -54,6 +54,8 @@ export type KafkaSettings = {
   readonly skipped?: (records: number) => void;
   /** Whether a partition waits at a batch that is damaged on its broker's disk. By default the batch is skipped. */
   readonly waitsAtDamage?: boolean;
+  /** How much longer a read may wait while a broker throttles this client. The default is 0. */
+  readonly quotaWaitMs?: number;
 };
 
 export type Say = (

@@ -1,6 +1,6 @@
 /** Drivers of the bus over a test broker. */
 import { lagsOf } from '#actors/bus/lag.ts';
-import type { Bus } from '#runtime/bus/driver.ts';
+import type { Bus, Driver } from '#runtime/bus/driver.ts';
 import { openKafka } from '#runtime/bus/kafka/driver.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
@@ -15,7 +15,7 @@ export type Said = {
   readonly fields: { readonly [name: string]: unknown } | undefined;
 };
 
-export type KafkaBus = Bus & {
+export type KafkaBus = Driver & {
   readonly said: readonly Said[];
   /** Topics that were told to have grown. */
   readonly grown: readonly string[];

@@ -55,6 +55,16 @@ test('a partition without a leader waits alone, the log learns of it, and its re
   expect(troubles.size).toBe(0);
 });
 
+test('a throttled broker does not hold up the others, and its silence is not taken for the end of the topic', async () => {
+  const topic = openPartitions([1, 2]);
+  for (const part of [0, 1]) topic.append(part, `from ${part}`, SMALL);
+  const throttled: Partial<Broker> = { fetch: async () => ({ responses: [] }) };
+  const node = async (id: number) => (id === 1 ? (throttled as Broker) : topic.link.node(id, 1));
+  const { next } = open({ link: { ...topic.link, node } }, 2);
+  expect(await next()).toEqual(['from 1']);
+  await expect(next()).rejects.toThrow(/exceeds a quota/);
+});
+
 test('a broker that fails holds up only the partitions that it leads; when all fail, the request does', async () => {
   const topic = openPartitions([1, 2]);
   for (const part of [0, 1]) topic.append(part, `from ${part}`, SMALL);
