@@ -124,14 +124,25 @@ const SERVED_BYTES_MIN: ReadonlyMap<number, number> = new Map([
   [1883, 4],
 ]);
 
-/** Whether the client goes on after a login to such a service. The handshake of TLS is larger, and proves no login. */
-const isServed = (turn: Turn, port: number): boolean =>
+/**
+ * Elsewhere a session must last, and get more than greetings, which a tarpit is slow to send. FTP and mail servers serve anybody, and
+ * at the FORGETFUL ports an outdated password counts only once anyway.
+ */
+const servedBytesMin = (windows: Windows, turn: Turn, port: number): number =>
+  SERVED_BYTES_MIN.get(port) ??
+  (isLasting(windows, turn) && port !== FTP && !FORGETFUL.has(port)
+    ? LOGGED_IN_BYTES_MIN
+    : Infinity);
+
+/** Whether the client goes on after a login. The handshake of TLS is large too, and proves no login. */
+const isServed = (windows: Windows, turn: Turn, port: number): boolean =>
   turn.asked &&
   turn.isProven &&
   turn.refusals === 0 &&
   turn.speech !== SPEECH.ssh &&
+  turn.speech !== SPEECH.desktop &&
   !isWeb(turn) &&
-  turn.answerBytes >= (SERVED_BYTES_MIN.get(port) ?? Infinity);
+  turn.answerBytes >= servedBytesMin(windows, turn, port);
 
 /**
  * Remembers a client that has logged in. When its password or key is changed, it tries the old one with every request, and
@@ -147,11 +158,11 @@ export const noteWork = (
   const isDatabase = DATABASES.has(port) && turn.speech !== SPEECH.ssh;
   const works = isDatabase && turn.answerBytes >= LOGGED_IN_BYTES_MIN && turn.refusals === 0;
   const isIn = isAdmitted(windows, turn) && !isFailedLogin(windows, turn, port);
-  const isSure = isServed(turn, port) || (isIn && turn.isProven && isLasting(windows, turn));
+  const isSure = isServed(windows, turn, port);
   if (!works && !isIn && !isSure) return;
   const { sourceHash, destinationHash, second } = windows.segment;
   const ends = pairOfEquals(sourceHash, destinationHash);
-  // A brief session of an external client may have been anonymous, unless it was SSH.
+  // Any other session of an external client may have been anonymous, unless it was SSH.
   if (turn.speech !== SPEECH.ssh && !isOneHouse(windows.segment, view)) {
     if (isSure) acquaint(windows.ownCalls, ends, admittedAt(port), second);
     return;

@@ -92,27 +92,35 @@ const query =
     line.say('client', 20, 'Q\0\0\0\x13');
     line.close('client');
   };
-const poll = (forS: number) => (line: Talk) => {
+const poll = (forS: number, answerBytes: number) => (line: Talk) => {
   for (let k = 0; k < forS; k += 5) {
     line.say('client', 60, '\0\0\0\x38');
-    line.say('server', 80, '\0\0\0\x4c');
+    line.say('server', answerBytes, '\0\0\0\x4c');
     line.wait(5e6);
   }
 };
-const longPoll = (line: Talk): void => {
+const tarpit = (line: Talk): void => {
   line.say('client', 60, '\0\0\0\x38');
   line.wait(40e6);
   line.say('server', 80, '\0\0\0\x4c');
   line.close('server');
+};
+const refusal = (reply: string) => (line: Talk) => {
+  line.say('client', 30, 'AUTH ');
+  line.say('server', 40, reply);
+  line.close('client');
 };
 const wrongPassword = query(100, 'E\0\0\0\x63SFATAL\0C28P01');
 
 test.each([
   ['has subscribed to a topic', MQTT, subscribe, connack(5), 'rate_limit'],
   ['has queried a database', POSTGRES, query(450), wrongPassword, 'rate_limit'],
-  ['has worked for a while', MQTT + 1, poll(45), connack(5), 'rate_limit'],
-  ['has waited in a long poll', MQTT + 1, longPoll, connack(5), 'rate_limit'],
-  ['has talked briefly', MQTT + 1, poll(15), connack(5), 'drop'],
+  ['has worked for a while', MQTT + 1, poll(45, 600), connack(5), 'rate_limit'],
+  ['has talked briefly', MQTT + 1, poll(15, 600), connack(5), 'drop'],
+  ['has only kept a session alive', MQTT + 1, poll(45, 20), connack(5), 'drop'],
+  ['has waited in a tarpit', MQTT + 1, tarpit, connack(5), 'drop'],
+  ['has used an FTP server', 21, poll(45, 600), refusal('530 Login incorrect.'), 'drop'],
+  ['has delivered mail', 25, poll(45, 600), refusal('535 5.7.8 Error'), 'drop'],
   ['was only asked for a password', POSTGRES, query(120), wrongPassword, 'drop'],
   ['has only had a TLS handshake', POSTGRES, query(2_000, '\x16\x03\x03'), wrongPassword, 'drop'],
 ])('refused logins of a stranger who %s', async (_, port, before, refused, action) => {
