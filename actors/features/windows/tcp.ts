@@ -263,7 +263,8 @@ const measureWait = (table: Connections, at: number, p: Segment): void => {
   const isContent = before <= PREAMBLE_BYTES_MAX && p.payloadBytes > CONTROL_BYTES_MAX;
   if ((before === 0 || isContent) && !isAckedEarly(table, at))
     turn.waitedSeconds = turn.idleSeconds;
-  if (p.speech !== SPEECH.webAnswer) return;
+  // A 404 takes the application's work too. A 401 is left out, because a proxy may send it before each request that fails.
+  if (p.speech !== SPEECH.webAnswer && p.speech !== SPEECH.webError) return;
   turn.succeeded = (p.webMarks & PACKET_MARK.failure) === 0;
   turn.failed = !turn.succeeded && !isUpgrading(table, at);
 };

@@ -62,9 +62,15 @@ test.each<[string, string, Service]>([
   [
     'goes down by degrees',
     'rate_limit',
-    { ...PROMPT, status: (k) => (k < 99 && k % 2 ? 200 : 502) },
+    { ...PROMPT, status: (k) => (k < 300 || (k < 399 && k % 2) ? 200 : 502) },
+  ],
+  [
+    'goes down as soon as that client comes',
+    'drop',
+    { ...PROMPT, status: (k) => (k < 30 && k % 2 ? 200 : 502) },
   ],
   ['sheds most of its load', 'drop', { ...PROMPT, status: (k) => (k % 50 ? 503 : 200) }],
+  ['sheds requests for missing pages', 'drop', { ...PROMPT, status: (k) => (k % 50 ? 503 : 404) }],
   ['fails slowly', 'drop', { waitMs: 300, bytes: 700, status: () => 504 }],
   ['is at its limit', 'drop', { waitMs: 200, bytes: 700, oneIn: 4 }],
   ['has to send large files', 'drop', { waitMs: 5, bytes: 80_000 }],
