@@ -82,7 +82,7 @@ const isDownAt = (host: Host, at: number): boolean =>
  * Whether nearly all requests now fail at once. Earlier waits then say nothing about the retries that follow: the server may always be
  * slow, and its proxy takes seconds to give it up. The newest second may have had no response yet.
  */
-const isDown = (host: Host, second: number): boolean =>
+export const isDown = (host: Host, second: number): boolean =>
   isDownAt(host, second) || isDownAt(host, second - 1);
 
 /** Judges the ten seconds up to `second`, whatever the span of the window, because one second has too few samples. */

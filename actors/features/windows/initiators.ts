@@ -7,6 +7,7 @@ import { FLOW, isServedByMany, WINDOW } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
 import { isInternal } from '#proto/window.ts';
 import { isBystander, isSpared } from './bystanders.ts';
+import { isDown } from './coping.ts';
 import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
 import { isProxy, isShared } from './shared-address.ts';
@@ -19,7 +20,11 @@ type Known = {
   readonly second: number;
 };
 
-/** Adds the `shared` and `proxy` bits to the context of the first `count` flows of `view`. */
+/** Whether nearly all of the client's requests fail at once. It may give up on the others, and `ml` takes those for an attack. */
+const isRetrying = (host: Host, second: number, context: number): boolean =>
+  host.shedding.failedBy !== 0 && (context & CONTEXT.stalled) === 0 && isDown(host, second);
+
+/** Adds the `shared`, `proxy` and `outage` bits to the context of the first `count` flows of `view`. */
 export const describeInitiators = (
   { sources, second }: Known,
   view: DataView,
@@ -28,9 +33,12 @@ export const describeInitiators = (
   for (let row = 0; row < count; row += 1) {
     const at = row * FLOW.size + FLOW.offset.source;
     const host = find(sources, hashAddress(view, at), view, at);
-    if (host === undefined || !isShared(host, second)) continue;
-    const known = CONTEXT.shared | (isProxy(host, second) ? CONTEXT.proxy : 0);
-    FLOW.set.context(view, row, FLOW.get.context(view, row) | known);
+    if (host === undefined) continue;
+    let context = FLOW.get.context(view, row);
+    if (isRetrying(host, second, context)) context |= CONTEXT.outage;
+    if (isShared(host, second))
+      context |= CONTEXT.shared | (isProxy(host, second) ? CONTEXT.proxy : 0);
+    FLOW.set.context(view, row, context);
   }
 };
 

@@ -63,6 +63,17 @@ test.each([
   expect(await reported(100, script)).toEqual([expected]);
 });
 
+test('a client that gives up on a few of its failing requests is not dropped', async () => {
+  let count = 0;
+  const script = (line: Talk): void => {
+    count += 1;
+    send(line, GET);
+    if (count % 200 !== 0) line.say('server', 170, 'HTTP/1.1 503 Service Unavailable\r\n');
+    line.reset('client');
+  };
+  expect(await reported(100, script)).toEqual(['dos rate_limit']);
+});
+
 test.each([
   ['POST', '', 'dos rate_limit'],
   ['PUT', '', 'dos rate_limit'],
