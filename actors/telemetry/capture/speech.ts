@@ -33,6 +33,8 @@ const REQUEST =
   /^(?:GET|POST|HEAD|PUT|DELETE|OPTIONS|PATCH|CONNECT|TRACE|PROPFIND|SEARCH|REPORT|MKCOL|COPY|MOVE) /;
 
 const MYSQL_ACCESS_DENIED = 1045;
+/** The highest sequence number of a rejection. A change of the login method and a request for the server's key each add packets. */
+const MYSQL_LOGIN_PACKETS_MAX = 8;
 /** STATUS_LOGON_FAILURE, and what older servers say instead: no such user, a wrong password, an account that is locked. */
 export const SMB_REFUSALS: ReadonlySet<number> = new Set([
   ...[0xc000006d, 0xc0000064, 0xc000006a, 0xc0000234],
@@ -90,7 +92,11 @@ const lacksPassword = (view: DataView, at: number, end: number): boolean =>
 /** Recognises rejected logins in binary protocols. */
 const isBinaryRefusal = (view: DataView, at: number, end: number): boolean => {
   const bytes = Math.min(WORDS_BYTES, end - at);
-  if (bytes >= 7 && view.getUint8(at + 4) === 0xff && view.getUint8(at + 3) <= 2) {
+  if (
+    bytes >= 7 &&
+    view.getUint8(at + 4) === 0xff &&
+    view.getUint8(at + 3) <= MYSQL_LOGIN_PACKETS_MAX
+  ) {
     return view.getUint16(at + 5, true) === MYSQL_ACCESS_DENIED && !lacksPassword(view, at, end);
   }
   // NetBIOS length, then FE 'SMB', and the status eight bytes into the header (MS-SMB2 2.2.1).

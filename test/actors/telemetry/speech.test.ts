@@ -19,6 +19,7 @@ test.each([
   ['Oracle', `\0\x5f\0\0\x06${'\0'.repeat(40)}ORA-01017: invalid username/password`],
   ['Telnet', '\r\nLogin incorrect\r\n'],
   ['MySQL', '\x4a\0\0\x02\xff\x15\x04#28000Access denied for user'],
+  ['MySQL after a change of the login method', '\x48\0\0\x04\xff\x15\x04#28000Access denied'],
   ['PostgreSQL', 'E\0\0\0\x66SFATAL\0VFATAL\0C28P01\0'],
   ['a router', '% Login invalid\r\n'],
   ['SQL Server', '\x04\x01\0\x6a\0\x36\x01\0\xaa\x52\0\x18\x48\0\0\x01\x0e'],
