@@ -175,6 +175,8 @@ export const PACKET_MARK = {
   headerCut: 0x08,
   /** An HTTP request for the home page, whatever else it contains. */
   homePage: 0x10,
+  /** An HTTP response with the status 429. Only requests have the other meaning of this bit. */
+  throttled: 0x10,
   /** An HTTP response with an HTML page. */
   page: 0x20,
   /** An HTTP request that opens a WebSocket. Only responses have the other meaning of this bit. */

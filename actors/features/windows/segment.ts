@@ -86,7 +86,8 @@ export const newSegment = (home = NO_NETWORKS): Segment => ({
 });
 
 const { offset: P, size: SIZE } = PACKET;
-const WEB_MARKS = PACKET_MARK.page | PACKET_MARK.parts | PACKET_MARK.passedOn;
+const WEB_MARKS =
+  PACKET_MARK.throttled | PACKET_MARK.page | PACKET_MARK.parts | PACKET_MARK.passedOn;
 const ICMP = 1;
 export const ICMP6 = 58;
 

@@ -263,8 +263,9 @@ const measureWait = (table: Connections, at: number, p: Segment): void => {
   const isContent = before <= PREAMBLE_BYTES_MAX && p.payloadBytes > CONTROL_BYTES_MAX;
   if ((before === 0 || isContent) && !isAckedEarly(table, at))
     turn.waitedSeconds = turn.idleSeconds;
-  // A 404 takes the application's work too. A 401 is left out, because a proxy may send it before each request that fails.
+  // A 404 takes the application's work too. A 401 or 429 is left out, because a proxy sends those while its backend is down.
   if (p.speech !== SPEECH.webAnswer && p.speech !== SPEECH.webError) return;
+  if ((p.webMarks & PACKET_MARK.throttled) !== 0) return;
   turn.succeeded = (p.webMarks & PACKET_MARK.failure) === 0;
   turn.failed = !turn.succeeded && !isUpgrading(table, at);
 };

@@ -62,7 +62,7 @@ export type Turn = {
   failed: boolean;
   /** Qualifies `failed`: the server goes on serving other requests of this client (shedding.ts). */
   isShed: boolean;
-  /** The packet begins an HTTP response that neither reports such a failure nor asks for a login. */
+  /** The packet begins an HTTP response that reports no such failure, and has neither the status 401 nor 429. */
   succeeded: boolean;
   /** Logins refused by this packet; negative where a refusal was part of a login that succeeded. */
   refusedLogins: number;

@@ -38,6 +38,7 @@ const WEB_SOCKET = /\nupgrade: ?websocket/i;
 const PAGE = /\r\ncontent-type: ?text\/html/i;
 /** The statuses with which an overloaded application or its proxy answers. */
 const FAILURE = /^HTTP\/1\.[01] 50[0234]/;
+const THROTTLED = /^HTTP\/1\.[01] 429/;
 
 /** A segment with a single header. Browsers send all headers at once. */
 const HEADER = /^[a-z][\w-]{0,40}: ?[^\r\n]{0,80}\r\n$/i;
@@ -74,7 +75,8 @@ export const webMarksAt = (
   if (speech === SPEECH.webAnswer || speech === SPEECH.webError) {
     return (
       (PAGE.test(text.slice(0, ANSWER_BYTES)) ? PACKET_MARK.page : 0) |
-      (FAILURE.test(text) ? PACKET_MARK.failure : 0)
+      (FAILURE.test(text) ? PACKET_MARK.failure : 0) |
+      (THROTTLED.test(text) ? PACKET_MARK.throttled : 0)
     );
   }
   if (speech === SPEECH.other) return isHeaderAlone(view, at, end) ? PACKET_MARK.parts : 0;

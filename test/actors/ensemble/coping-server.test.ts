@@ -69,6 +69,8 @@ test.each<[string, string, Service]>([
     'drop',
     { ...PROMPT, status: (k) => (k < 30 && k % 2 ? 200 : 502) },
   ],
+  ['is down behind a limiter', 'rate_limit', { ...PROMPT, status: (k) => (k % 2 ? 429 : 502) }],
+  ['is down behind a strict one', 'rate_limit', { ...PROMPT, status: (k) => (k % 5 ? 429 : 502) }],
   ['sheds most of its load', 'drop', { ...PROMPT, status: (k) => (k % 50 ? 503 : 200) }],
   ['sheds requests for missing pages', 'drop', { ...PROMPT, status: (k) => (k % 50 ? 503 : 404) }],
   ['fails slowly', 'drop', { waitMs: 300, bytes: 700, status: () => 504 }],
