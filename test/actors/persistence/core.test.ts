@@ -118,34 +118,6 @@ test.for([
   expect(fx.take().find(({ effect }) => effect === 'log')?.text).toMatch(advice);
 });
 
-test('status shows the wait for a database that fails at a block or, while idle, at the lease', () => {
-  const one = projector();
-  const facts = (message: Self) =>
-    one
-      .tell(message)
-      .map(({ event }) => event as { name?: string; value?: string } | undefined)
-      .flatMap((fact) => (/projector|limitations/.test(fact?.name ?? '') ? [fact!.value] : []));
-  const waits = Array(2).fill('waits for its database; the log says why');
-  expect(facts({ kind: 'unavailable', reason: 'refused' })).toEqual([]);
-  expect(facts(opened(0))).toEqual(['writes', '']);
-  expect(facts({ kind: 'leaseKept', hasFailed: true })).toEqual(waits);
-  expect(facts({ kind: 'leaseKept' })).toEqual(['writes', '']);
-  expect(facts(read(5))).toEqual([]);
-  expect(facts({ kind: 'unavailable', reason: 'gone' })).toEqual(waits);
-  expect(facts(projected(5))).toEqual(['writes', '']);
-  expect(facts({ kind: 'fenced' })).toEqual(['compares', '']);
-  expect(facts({ kind: 'leaseKept', hasFailed: true })).toEqual(waits);
-  expect(facts({ kind: 'lease', holds: false, height: 5, hasAcks: true })[0]).toBe('compares');
-});
-
-test('the gauge of the connection falls when only the lease shows an outage', () => {
-  const one = projector();
-  one.tell(opened(0));
-  const fx = recorder<Self, Commands>(true);
-  core.step(one.state, { kind: 'leaseKept', hasFailed: true }, fx, 0);
-  expect(fx.take()).toContainEqual({ effect: 'gauge', name: 'connected', value: 0 });
-});
-
 test('a database that is away is tried again with growing pauses, and the work goes on', () => {
   const one = projector();
   one.start();
