@@ -35,7 +35,7 @@ export const CONTEXT = {
   dismissed: 0x2000,
   /** The connection's start was not seen, and its first segment went from a lower port to an ephemeral one, as a server's do. */
   backwards: 0x4000,
-  /** An outage would explain the flow: the responder ended it at once without a response, its last response or nearly all that its client now gets were prompt failures, or only the headers of an upload arrived. */
+  /** An outage would explain the flow: the responder ended it at once without a response, its last response was a prompt failure, its client's server is down, or only the headers of an upload arrived. */
   outage: 0x8000,
 } as const;
 

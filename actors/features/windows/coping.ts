@@ -74,16 +74,17 @@ const lostToOutage = (host: Host, second: number): number => {
 /** Times are whole seconds, so errors that take 200 ms seem prompt this often. */
 const DOWN_SHARE_MIN = 0.8;
 
-const isDownAt = (host: Host, at: number): boolean =>
-  sumOf(host, FINE, at, at, C.outageErrors) >
-  DOWN_SHARE_MIN * sumOf(host, FINE, at, at, C.requests);
-
 /**
- * Whether nearly all requests now fail at once. Earlier waits then say nothing about the retries that follow: the server may always be
- * slow, and its proxy takes seconds to give it up. The newest second may have had no response yet.
+ * Whether nearly all requests failed for an outage in one of the last ten seconds. The waits around it say nothing about the retries: a
+ * proxy takes seconds to give its backend up, and a backend that returns first works off its queue.
  */
-export const isDown = (host: Host, second: number): boolean =>
-  isDownAt(host, second) || isDownAt(host, second - 1);
+export const isDown = (host: Host, second: number): boolean => {
+  for (let at = second - FINE_BUCKETS + 1; at <= second; at += 1) {
+    const errors = sumOf(host, FINE, at, at, C.outageErrors);
+    if (errors > DOWN_SHARE_MIN * sumOf(host, FINE, at, at, C.requests)) return true;
+  }
+  return false;
+};
 
 /** Judges the ten seconds up to `second`, whatever the span of the window, because one second has too few samples. */
 const isCoping = (host: Host, second: number): boolean => {

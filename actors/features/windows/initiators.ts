@@ -20,7 +20,7 @@ type Known = {
   readonly second: number;
 };
 
-/** Whether nearly all of the client's requests fail at once. It may give up on the others, and `ml` takes those for an attack. */
+/** Whether the client's server is down. The client may give up on some requests then, and `ml` takes those for an attack. */
 const isRetrying = (host: Host, second: number, context: number): boolean =>
   host.shedding.failedBy !== 0 && (context & CONTEXT.stalled) === 0 && isDown(host, second);
 

@@ -35,7 +35,7 @@ import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteVisit } from './outage.ts';
 import { isLateRequest, recallSynAck, swapRoles } from './overtaken.ts';
-import { noteRedirect, noteRepeat } from './repeats.ts';
+import { noteRedirect, noteRepeat, takeFetchBack } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
 import { followRoutine, noteFleet } from './routines.ts';
 import { isSought, noteSearch } from './searches.ts';
@@ -259,8 +259,12 @@ const heedStatus = ({ segment: p, sources }: Windows, view: DataView, turn: Turn
   const client = find(sources, p.destinationHash, view, p.destinationAt);
   if (client === undefined) return;
   const service = pair(p.sourceHash, p.sourcePort);
-  if (turn.succeeded) noteSuccess(client.shedding, service, p.second);
-  else turn.isShed = noteFailure(client.shedding, service, p.second);
+  if (turn.succeeded) return noteSuccess(client.shedding, service, p.second);
+  turn.isShed = noteFailure(client.shedding, service, p.second);
+  if (turn.isShed || !client.shedding.isSettled) return;
+  // The service is down, and did serve this client before. Neither the wait nor the retry is the client's doing.
+  turn.waitedSeconds = 0;
+  takeFetchBack(client.repeats);
 };
 
 /** Counts a responder's packet, with its receiver as the conversation's source and its sender as the destination. */

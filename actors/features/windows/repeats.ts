@@ -95,10 +95,13 @@ const noteFetch = ({ fetches }: Repeats, hash: number): void => {
   fetches.newest = hash;
 };
 
-/** Takes back a fetch that the server may have redirected to itself. Clients follow such a loop many times for each request. */
-export const noteRedirect = ({ fetches }: Repeats, hash: number): void => {
-  if (hash !== fetches.newest && hash !== UNSEEN_REDIRECT) return;
+export const takeFetchBack = ({ fetches }: Repeats): void => {
   fetches.length = Math.max(0, fetches.length - 1);
+};
+
+/** Takes back a fetch that the server may have redirected to itself. Clients follow such a loop many times for each request. */
+export const noteRedirect = (repeats: Repeats, hash: number): void => {
+  if (hash === repeats.fetches.newest || hash === UNSEEN_REDIRECT) takeFetchBack(repeats);
 };
 
 /** Replaces the hash of a fetch if only sizes are compared. */

@@ -153,19 +153,47 @@ test.each<[string, string, (scene: Scene) => void]>([
 const UPGRADE = 'Upgrade: websocket\r\n';
 const BAD_GATEWAY = 'HTTP/1.1 502 Bad Gateway\r\nContent-Type: text/html\r\n';
 
-test('the waits before an outage do not count against a client that retries', async () => {
-  const retrying = (scene: Scene): void => {
-    for (let k = -900; k < 800; k += 1) {
-      const ends = { client: STRANGER, clientPort: 20_000 + k, server: scene.inside(2), port: 80 };
-      const atUs = scene.beganUs + k * (k < 0 ? 5e4 : 5e3);
-      const line = talk(scene, { ...ends, tripUs: 500, atUs });
-      line.open();
-      line.say('client', 220, GET);
-      after(k < 0 ? 600 : 2, k < 0 ? OK : BAD_GATEWAY)(line, k);
-      line.close('client');
+type Phase = readonly [seconds: number, perSecond: number, waitMs: number, response: string];
+
+/** A stranger asks for one URL throughout the phases. The first one ends when the scene begins. */
+const phases =
+  (...all: readonly Phase[]) =>
+  (scene: Scene): void => {
+    let [atUs, clientPort] = [scene.beganUs - all[0]![0] * 1e6, 20_000];
+    for (const [seconds, perSecond, waitMs, response] of all) {
+      for (let k = 0; k < seconds * perSecond; k += 1, atUs += 1e6 / perSecond, clientPort += 1) {
+        const ends = { client: STRANGER, clientPort, server: scene.inside(2), port: 80 };
+        const line = talk(scene, { ...ends, tripUs: 500, atUs });
+        line.open();
+        line.say('client', 220, GET);
+        after(waitMs, response)(line, k);
+        line.close('client');
+      }
     }
   };
-  expect(await actionsOf(retrying)).toEqual(['rate_limit']);
+
+const SERVED: Phase = [45, 5, 5, OK];
+
+test.each<[string, string, readonly Phase[]]>([
+  [
+    'was always slow',
+    'rate_limit',
+    [
+      [45, 20, 600, OK],
+      [4, 200, 2, BAD_GATEWAY],
+    ],
+  ],
+  ['fails slowly', 'rate_limit', [SERVED, [10, 120, 1_000, BAD_GATEWAY]]],
+  ['fails a thousand times a second', 'rate_limit', [SERVED, [4, 1_000, 2, BAD_GATEWAY]]],
+  [
+    'returns with a queue',
+    'rate_limit',
+    [SERVED, [8, 120, 1_000, BAD_GATEWAY], [3, 120, 1_000, OK]],
+  ],
+  ['is only overloaded', 'drop', [SERVED, [7, 500, 300, OK]]],
+  ['has never served it', 'drop', [[4, 1_000, 2, BAD_GATEWAY]]],
+])('a client that gets faster at a server that %s: %s', async (_, action, all) => {
+  expect(await actionsOf(phases(...all))).toEqual([action]);
 });
 
 /** After a quiet time, the clients behind one address reconnect so many times a second in all. */
