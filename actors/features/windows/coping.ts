@@ -73,6 +73,8 @@ const lostToOutage = (host: Host, second: number): number => {
 
 /** Times are whole seconds, so errors that take 200 ms seem prompt this often. */
 const DOWN_SHARE_MIN = 0.8;
+/** A stray error may be the only response of a quiet second. */
+const DOWN_ERRORS_MIN = 3;
 
 /**
  * Whether nearly all requests failed for an outage in one of the last ten seconds. The waits around it say nothing about the retries: a
@@ -81,6 +83,7 @@ const DOWN_SHARE_MIN = 0.8;
 export const isDown = (host: Host, second: number): boolean => {
   for (let at = second - FINE_BUCKETS + 1; at <= second; at += 1) {
     const errors = sumOf(host, FINE, at, at, C.outageErrors);
+    if (errors < DOWN_ERRORS_MIN) continue;
     if (errors > DOWN_SHARE_MIN * sumOf(host, FINE, at, at, C.requests)) return true;
   }
   return false;

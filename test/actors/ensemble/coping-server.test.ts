@@ -80,6 +80,23 @@ test.each<[string, string, Service]>([
   expect(await actionsOf(batch(service))).toEqual([action]);
 });
 
+test('one stray error in a quiet second does not delay the drop of a flood', async () => {
+  const actions = await actionsOf((scene) => {
+    batch({ waitMs: 300, bytes: 700 })(scene);
+    const { packets, beganUs } = scene;
+    const isQuiet = (timeUs: number) => timeUs > beganUs - 2.1e6 && timeUs < beganUs;
+    const kept = packets.filter(({ timeUs }) => !isQuiet(timeUs) && timeUs < beganUs + 7e6);
+    packets.splice(0, packets.length, ...kept);
+    const ends = { client: VISITOR, clientPort: 9_000, server: scene.inside(2), port: 80 };
+    const line = talk(scene, { ...ends, tripUs: 500, atUs: beganUs - 1.01e6 });
+    line.open();
+    line.say('client', 120, 'GET /broken HTTP/1.1\r\n');
+    line.say('server', 300, 'HTTP/1.1 500 ');
+    line.close('client');
+  });
+  expect(actions).toEqual(['drop']);
+});
+
 test('successes at another service do not make an outage look like shed load', async () => {
   const actions = await actionsOf((scene) => {
     batch({ ...PROMPT, status: () => 502 })(scene);
