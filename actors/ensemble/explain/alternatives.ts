@@ -143,7 +143,7 @@ const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
   if (lacksRule) return ', or no rule reported it by itself';
   const isExcused = accusersOfVote(payload).includes('math') && coping.safeParse(evidence).success;
   return isExcused
-    ? ', or fewer than two engines flagged it: math saw a rise in traffic, which does not count while the server copes'
+    ? ', or fewer than two engines flagged it: math saw a rise in traffic, which does not count while the server copes or is down'
     : ', or fewer than two engines flagged it';
 };
 

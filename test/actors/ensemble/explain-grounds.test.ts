@@ -67,7 +67,7 @@ test('where math flagged only a rise that the server copes with, that is the rea
     const anomaly = anomalyOf('dos', { payload, evidence });
     return explain(knownOf({ anomaly }), SITE).alternatives.join(' ');
   };
-  expect(wordsFor('destination', ['rules'])).toContain('the server copes');
+  expect(wordsFor('destination', ['rules'])).toContain('the server copes or is down');
   expect(wordsFor('destination', ['math', 'rules'])).not.toContain('the server copes');
   expect(wordsFor('source', ['rules'])).not.toContain('the server copes');
 });
