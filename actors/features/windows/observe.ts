@@ -261,7 +261,7 @@ const heedStatus = ({ segment: p, sources }: Windows, view: DataView, turn: Turn
   const service = pair(p.sourceHash, p.sourcePort);
   if (turn.succeeded) return noteSuccess(client.shedding, service, p.second);
   turn.isShed = noteFailure(client.shedding, service, p.second);
-  if (turn.isShed || !client.shedding.isSettled) return;
+  if (turn.isShed || !client.shedding.isEstablished) return;
   // The service is down, and this client is no newcomer. Neither the wait nor the retry is the client's doing.
   turn.waitedSeconds = 0;
   takeFetchBack(client.repeats);

@@ -16,7 +16,7 @@ export type Shedding = {
   /** The newest second of the failures that began with the client's arrival. */
   blamedSecond: number;
   /** Whether the client was still served a while after it came, so that its arrival has harmed no service. */
-  isSettled: boolean;
+  isEstablished: boolean;
 };
 
 export const newShedding = (): Shedding => ({
@@ -25,13 +25,13 @@ export const newShedding = (): Shedding => ({
   recoveredSecond: 0,
   firstSecond: 0,
   blamedSecond: 0,
-  isSettled: false,
+  isEstablished: false,
 });
 
 export const forgetShedding = (shedding: Shedding): void => {
   shedding.failedBy = shedding.recoveries = shedding.recoveredSecond = 0;
   shedding.firstSecond = shedding.blamedSecond = 0;
-  shedding.isSettled = false;
+  shedding.isEstablished = false;
 };
 
 /** Successes and failures also mix for a moment when an outage begins or ends. */
@@ -41,11 +41,11 @@ const PAUSE_MAX_S = 5;
 /** An outage with another cause rarely begins this soon after a client's first response. */
 const ARRIVAL_S = 2;
 /** A flood that harms a server does so sooner than this. */
-const SETTLED_S = 10;
+const ESTABLISHED_S = 10;
 
 export const noteSuccess = (shedding: Shedding, service: number, second: number): void => {
   shedding.firstSecond ||= second;
-  shedding.isSettled ||= second - shedding.firstSecond >= SETTLED_S;
+  shedding.isEstablished ||= second - shedding.firstSecond >= ESTABLISHED_S;
   if (shedding.failedBy !== service) return;
   shedding.failedBy = 0;
   if (Math.abs(second - shedding.firstSecond) <= ARRIVAL_S) shedding.blamedSecond = second;

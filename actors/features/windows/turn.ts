@@ -56,7 +56,7 @@ export type Turn = {
   pages: number;
   /** The time since the conversation's previous packet, unless that was an early acknowledgement of this one. */
   idleSeconds: number;
-  /** The same if the packet begins a response or its content, and otherwise 0. An outage is no wait for a settled client (shedding.ts). */
+  /** The same if the packet begins a response or its content, and otherwise 0. An outage is no wait for an established client (shedding.ts). */
   waitedSeconds: number;
   /** The packet begins an HTTP response that reports a failure of the server. */
   failed: boolean;
