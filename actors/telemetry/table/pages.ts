@@ -6,7 +6,14 @@ import { connectionTo, explainFault, type Remedies } from '#native/postgres.ts';
 import type { PostgresConfig } from '../config.ts';
 import { type Columns, columnsOf } from '../flows/columns.ts';
 import type { Reporter } from '../step.ts';
-import { BEGIN_READING, endQuestion, keyQuestion, pageOf, STATEMENT_MS } from './query.ts';
+import {
+  BEGIN_READING,
+  endQuestion,
+  keyQuestion,
+  pageOf,
+  type Question,
+  STATEMENT_MS,
+} from './query.ts';
 
 export type Page = {
   /** Texts in the order of the table's columns. */
@@ -33,10 +40,11 @@ const TEXTS: pg.CustomTypesConfig = { getTypeParser: () => (value: unknown) => v
 /** There is no rollback, because a connection is closed after any failure. */
 const read = async (
   client: pg.Client,
-  query: pg.QueryConfig | pg.QueryArrayConfig,
+  { text, values }: Question,
+  form: Partial<Pick<pg.QueryArrayConfig, 'rowMode' | 'types'>> = {},
 ): Promise<pg.QueryResult> => {
   await client.query(BEGIN_READING.join('; '));
-  const result = await client.query(query);
+  const result = await client.query({ text, values: [...values], ...form });
   await client.query('COMMIT');
   return result;
 };
@@ -46,13 +54,11 @@ const read = async (
  * Returns whether there is one, because a view or a foreign table passes without.
  */
 const checkKey = async (client: pg.Client, source: PostgresConfig): Promise<boolean> => {
-  const { text, values } = keyQuestion(source);
-  const { rows } = await read(client, { text, values: [...values] });
+  const { rows } = await read(client, keyQuestion(source));
   const { kind, is_unique } = rows[0] as { readonly kind: string; readonly is_unique: boolean };
   if (is_unique || !['r', 'p'].includes(kind)) return is_unique;
   // If there is no such column, the server says so.
-  const none = pageOf(source, undefined, 0);
-  await read(client, { text: none.text, values: [...none.values] });
+  await read(client, pageOf(source, undefined, 0));
   // A unique index of a partitioned table must include the columns by which it is partitioned.
   const otherwise =
     '; if the table is partitioned by another column, create an ordinary index and read it through a view';
@@ -126,8 +132,7 @@ const endWatcher = (source: PostgresConfig, report: Reporter) => {
   const { table, key } = source;
   let wasBelow = false;
   return async (client: pg.Client, after: string): Promise<void> => {
-    const { text, values } = endQuestion(source, after);
-    const [end] = (await read(client, { text, values: [...values] })).rows;
+    const [end] = (await read(client, endQuestion(source, after))).rows;
     const isBelow = end?.is_below === true;
     if (isBelow && !wasBelow) report.log('warn', ENDS_BELOW, { table, key, after, last: end.last });
     wasBelow = isBelow;
@@ -164,13 +169,8 @@ export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
     if (open === undefined) ({ client: open, isIndexed } = await connect(source, drop));
     const client = open;
     aborted.signal.throwIfAborted();
-    const { text, values } = pageOf(source, after, rowsMax);
-    const result = await read(client, {
-      text,
-      values: [...values],
-      rowMode: 'array',
-      types: TEXTS,
-    });
+    const question = pageOf(source, after, rowsMax);
+    const result = await read(client, question, { rowMode: 'array', types: TEXTS });
     const found = { ...headerOf(result.fields), rows: result.rows as Page['rows'] };
     watchRepeats(found);
     // A view may have to compute all of its rows to find the last one, at each poll and for longer than a statement may take.
