@@ -123,8 +123,7 @@ export const email =
   async (notice, signal) => {
     const { timeoutMs } = settings;
     const late = new AbortController();
-    const allow = (ms: number, why: string) => setTimeout(() => late.abort(new Error(why)), ms);
-    let timer = allow(timeoutMs, `no answer within ${timeoutMs} ms`);
+    let timer = setTimeout(() => late.abort(), timeoutMs);
     const ending = AbortSignal.any([signal, late.signal]);
     try {
       const getSocket = connector(settings, ending);
@@ -134,7 +133,7 @@ export const email =
         message.processFunc((text) =>
           text.once('end', () => {
             clearTimeout(timer);
-            timer = allow(CONFIRMATION_MS, UNCONFIRMED).unref();
+            timer = setTimeout(() => late.abort(new Error(UNCONFIRMED)), CONFIRMATION_MS).unref();
           }),
         );
         done();
