@@ -263,7 +263,11 @@ const measureWait = (table: Connections, at: number, p: Segment): void => {
   const isContent = before <= PREAMBLE_BYTES_MAX && p.payloadBytes > CONTROL_BYTES_MAX;
   if ((before === 0 || isContent) && !isAckedEarly(table, at))
     turn.waitedSeconds = turn.idleSeconds;
-  // A 404 takes the application's work too. A 401 or 429 is left out, because a proxy sends those while its backend is down.
+};
+
+/** A 404 takes the application's work too. A 401 or 429 is neither a success nor a failure, because a proxy sends those while its backend is down. */
+const readStatus = (table: Connections, at: number, p: Segment): void => {
+  const { turn } = table;
   if (p.speech !== SPEECH.webAnswer && p.speech !== SPEECH.webError) return;
   if ((p.webMarks & PACKET_MARK.throttled) !== 0) return;
   turn.succeeded = (p.webMarks & PACKET_MARK.failure) === 0;
@@ -304,6 +308,7 @@ const listen = (table: Connections, at: number, p: Segment): void => {
   }
   const isTurn = table.words[at + E.answered] === 0;
   measureWait(table, at, p);
+  readStatus(table, at, p);
   const isOfProxy = table.words[at + E.answerBytes] === PROXY_BYTES;
   if ((p.webMarks & PACKET_MARK.page) !== 0 && !isUpgrading(table, at)) turn.pages = 1;
   if (table.words[at + E.speech] === SPEECH.ssh) heedAnswer(table, at, p.payloadBytes);
