@@ -192,6 +192,24 @@ test(
   },
 );
 
+test(
+  'so is one that was left before the node returned, when it is opened again (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    const start = await loseNode(page);
+    await page.route('**/assets/incidents-*', (route) => route.abort(), { times: 1 });
+    const open = (name: string) => page.getByRole('link', { name }).click();
+    await open('Incidents');
+    await passUntil(page, 'This page could not be shown.');
+    await open('Settings');
+    start();
+    await passUntil(page, 'The node has not answered since', false);
+    await open('Incidents');
+    await expectSoon(page, 'Lasted');
+  },
+);
+
 test('the start page fits a window of 320 pixels (needs chromium)', WITH_BROWSER, async () => {
   const page = await newPage();
   await page.setViewportSize({ width: 320, height: 600 });

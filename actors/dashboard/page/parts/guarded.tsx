@@ -2,15 +2,29 @@
  * An error boundary, so that navigation still works when a page throws. The usual cause is that its code could not be loaded while
  * the node was down.
  */
-import { Component, type ReactNode } from 'react';
+import { Component, type ReactNode, useEffect } from 'react';
+import { FIRST } from '#actors/api/client.ts';
+import { ask } from '../node/api.ts';
 import { useReturn } from '../node/live.ts';
 import { Blank } from './states.tsx';
 
 const loadAgain = (): void => window.location.reload();
 
+/** Whether a view has failed since the page was loaded. A reload resets it, so a lasting fault causes no loop. */
+let hasFallen = false;
+
+/** A later failure may be the browser's memory of the first. Without the node, a reload would leave only the browser's error page. */
+const loadAgainIfRepeated = (): (() => void) => {
+  const left = new AbortController();
+  if (hasFallen) ask(FIRST.overview, { signal: left.signal }).then(loadAgain, () => {});
+  hasFallen = true;
+  return () => left.abort();
+};
+
 const Fallen = ({ fault }: { fault: Error }) => {
   // A browser does not ask again for a module that has failed, until the page is reloaded.
   useReturn(loadAgain);
+  useEffect(loadAgainIfRepeated, []);
   return (
     <>
       <Blank title="This page could not be shown.">{fault.message}</Blank>
