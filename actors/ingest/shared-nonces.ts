@@ -15,6 +15,8 @@ const DEADLINE_MS = 500;
 /** At most this many claims wait while Redis is unreachable. Beyond that, the oldest are dropped. */
 const LATE_MAX = 100_000;
 const LATE_BATCH = 1_000;
+/** How long after a refusal the waiting claims are offered again. */
+const RETRY_MS = 1_000;
 const EVICTS =
   'Redis evicts keys when it is full, and those nonces are no longer shared: set its maxmemory-policy to noeviction';
 
@@ -111,12 +113,18 @@ export const openSharedNonces = async (
   const prefix = `nonce:${config.name}:`;
   const late = lateOf(port);
   let said = '';
+  let retry: NodeJS.Timeout | undefined;
 
   const failed = (fault: unknown): void => {
     port.emit('shared_nonces_failures', 1);
     const reason = explainRedis(fault, url);
     if (reason !== said) port.log('warn', 'nonces are not shared through Redis now', { reason });
     said = reason;
+    // A Redis that is loading, full or read-only keeps the connection, so nothing tells us when it accepts writes again.
+    retry ??= setTimeout(() => {
+      retry = undefined;
+      if (link.isUp() && late.waits()) catchUp().catch(failed);
+    }, RETRY_MS).unref();
   };
   const catchUp = async (): Promise<void> => {
     const told = await late.tell((claims) => setAll(link, prefix, claims));
@@ -152,6 +160,9 @@ export const openSharedNonces = async (
         return [];
       }
     },
-    close: link.close,
+    close: () => {
+      clearTimeout(retry);
+      link.close();
+    },
   };
 };

@@ -96,6 +96,16 @@ describe.skipIf(!hasRedis)(`nonces in Redis ${NEEDS_REDIS}`, () => {
     expect(await b.claim([claimOf('p/1', 8)])).toMatchObject([{ place: { offset: 1 } }]);
   });
 
+  test('what Redis has refused is written once it accepts writes, without a further claim', async () => {
+    const a = await processOf('v1');
+    await server.send('CONFIG', 'SET', 'maxmemory', '1');
+    expect(await a.claim([claimOf('p/1', 1, 900_000)])).toEqual([]);
+    // The first retry is refused as well.
+    await expect.poll(() => a.counters.shared_nonces_failures).toBeGreaterThan(1);
+    await server.send('CONFIG', 'SET', 'maxmemory', '0');
+    await expect.poll(() => server.send('EXISTS', 'nonce:v1:p/1')).toBe(1);
+  });
+
   test('a connection that has gone silent is waited for once, and then replaced', async () => {
     const proxy = await openProxy(server.port);
     const a = await processOf('v1', proxy.port);
