@@ -170,6 +170,7 @@ const sweep = (state: State, fx: Fx, atMs: number): void => {
   watchAgents(state, atMs);
   tellDue(state, fx, atMs);
   save(state, fx);
+  pump(state, fx);
   fx.after(SWEEP_MS, { kind: 'sweep' }, 'sweep');
 };
 

@@ -91,8 +91,8 @@ export const io: Io<NotifyConfig, Self, Commands> = async (config, port) => {
         save(changes, records);
         deliver({ kind: 'saved', records, seq });
       },
-      send: async ({ channel, key, notice }) => {
-        const attempt = await channels.get(channel)!(notice, end.signal);
+      send: async ({ channel, key, notice, only }) => {
+        const attempt = await channels.get(channel)!(notice, end.signal, only);
         if (!end.signal.aborted) deliver({ kind: 'sent', channel, key, ...attempt });
       },
     },

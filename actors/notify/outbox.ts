@@ -1,6 +1,6 @@
 /**
  * Messages on their way out: a queue for each channel, on disk before anything is sent. One message at a time is tried, in
- * their order, until it is delivered.
+ * their order, until it is delivered. Only a message for deferred recipients lets the later ones pass.
  */
 import { utf8 } from '#proto/bytes.ts';
 import { unreachable } from '#proto/result.ts';
@@ -12,6 +12,9 @@ const RETRY_FIRST_MS = 1000;
 const RETRY_LAST_MS = 5 * 60_000;
 /** How often a rejected message is tried, since the receiver may be misconfigured for a while. */
 const REFUSALS_MAX = 5;
+/** Greylisting usually ends after five minutes. The wait doubles with each attempt. */
+const DEFERRAL_FIRST_MS = 5 * 60_000;
+const DEFERRALS_MAX = 5;
 /** The matter of the message that says how many were dropped. */
 const DROPPED = 'dropped';
 
@@ -79,11 +82,11 @@ export const pump = (state: State, fx: Fx): void => {
     if (state.config[channel] === undefined || line.sending !== '' || line.isPausing) continue;
     const waiting = waitingFor(state, channel);
     fx.gauge(`${channel}_waiting`, waiting.length);
-    const next = waiting[0];
+    const next = waiting.find(([, { deferral }]) => (deferral?.dueMs ?? 0) <= state.latestMs);
     if (next === undefined || Number(next[0]) > state.durableSeq) continue;
-    const [key, { notice }] = next;
+    const [key, { notice, deferral }] = next;
     line.sending = key;
-    fx.io('send', { channel, key, notice });
+    fx.io('send', { channel, key, notice, ...(deferral !== undefined && { only: deferral.to }) });
   }
 };
 
@@ -124,29 +127,48 @@ const refused = (state: State, key: string, detail: string, fx: Fx): void => {
   });
 };
 
-export const sent = (
-  state: State,
-  { channel, key, outcome, detail, retryAfterMs = 0 }: Extract<Self, { kind: 'sent' }>,
-  fx: Fx,
-  atMs: number,
-): void => {
+type Sent = Extract<Self, { kind: 'sent' }>;
+
+/** Keeps a message in the queue for the recipients `to`, or drops it if there are none or its attempts are used up. */
+const defer = (state: State, { key, detail }: Sent, to: readonly string[], fx: Fx): void => {
+  const queued = state.kept.queue.get(key);
+  if (queued === undefined || to.length === 0) return drop(state, 'queue', key);
+  const attempts = (queued.deferral?.attempts ?? 0) + 1;
+  if (attempts < DEFERRALS_MAX) {
+    const dueMs = state.latestMs + DEFERRAL_FIRST_MS * 2 ** (attempts - 1);
+    return keep(state, 'queue', key, { ...queued, deferral: { to, attempts, dueMs } });
+  }
+  drop(state, 'queue', key);
+  fx.log('error', 'a message is given up for the receivers that still lack it', {
+    ...{ channel: queued.channel, text: queued.notice.text, to: to.join(', '), detail },
+  });
+};
+
+export const sent = (state: State, result: Sent, fx: Fx, atMs: number): void => {
+  const { channel, key, outcome, detail, retryAfterMs = 0, deferred = [] } = result;
   const line = state.lines[channel];
+  const deferral = state.kept.queue.get(key)?.deferral;
   line.sending = '';
   switch (outcome) {
     case 'delivered':
     case 'partial':
       if (outcome === 'partial')
         fx.log('warn', 'a message has not reached all receivers', { channel, detail });
-      fx.emit('delivered', 1);
+      if (deferral === undefined) fx.emit('delivered', 1);
       if (line.fault !== '') fx.log('info', 'messages are delivered again', { channel });
       line.failures = 0;
       line.fault = '';
-      drop(state, 'queue', key);
+      defer(state, result, deferred, fx);
       tellDropped(state, channel, atMs);
       break;
     case 'refused':
     case 'failed':
       fx.emit('failures', 1);
+      // One full mailbox must not hold up the mail of everybody else.
+      if (deferral !== undefined) {
+        defer(state, result, deferral.to, fx);
+        break;
+      }
       if (detail !== line.fault) {
         fx.log('warn', 'a message could not be delivered, and will be retried', {
           channel,

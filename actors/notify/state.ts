@@ -90,7 +90,17 @@ export type Minute = {
   worst: { readonly severity: number; readonly text: string };
 };
 
-export type Queued = { readonly channel: Channel; readonly notice: Notice; refusals: number };
+export type Queued = {
+  readonly channel: Channel;
+  readonly notice: Notice;
+  refusals: number;
+  /** The recipients that still lack a message which the others have, and when the next attempt is due, in Unix ms. */
+  readonly deferral?: {
+    readonly to: readonly string[];
+    readonly attempts: number;
+    readonly dueMs: number;
+  };
+};
 
 export type Times = Pick<State, 'committedMs' | 'validatorMs' | 'latestMs'>;
 
@@ -128,7 +138,7 @@ export type Opened = {
 };
 
 /**
- * `partial`: some recipients have the message, and a retry would send them a duplicate. `refused`: the receiver has rejected the
+ * `partial`: some recipients have the message, so only the deferred ones may be tried again. `refused`: the receiver has rejected the
  * message. `failed`: a retry may succeed.
  */
 export type Outcome = 'delivered' | 'partial' | 'refused' | 'failed';
@@ -151,6 +161,7 @@ export type Self =
       readonly outcome: Outcome;
       readonly detail: string;
       readonly retryAfterMs?: number;
+      readonly deferred?: readonly string[];
     }
   | { readonly kind: 'retry'; readonly channel: Channel };
 
@@ -163,7 +174,12 @@ export type Commands = {
     /** Messages up to this number are in the changes. */
     readonly seq: number;
   };
-  send: { readonly channel: Channel; readonly key: string; readonly notice: Notice };
+  send: {
+    readonly channel: Channel;
+    readonly key: string;
+    readonly notice: Notice;
+    readonly only?: readonly string[];
+  };
 };
 
 /** The delivery state of a channel. */

@@ -9,10 +9,16 @@ export type Attempt = {
   readonly detail: string;
   /** The pause that the receiver asks for, if it does. */
   readonly retryAfterMs?: number;
+  /** With `partial`, the recipients that the server has refused temporarily. */
+  readonly deferred?: readonly string[];
 };
 
-/** Never rejects. `signal` ends an attempt early. */
-export type Send = (notice: Notice, signal: AbortSignal) => Promise<Attempt>;
+/** Never rejects. `signal` ends an attempt early. `only` names the recipients that an earlier attempt has deferred. */
+export type Send = (
+  notice: Notice,
+  signal: AbortSignal,
+  only?: readonly string[],
+) => Promise<Attempt>;
 
 /** Where messages come from, as the receiver sees it. */
 export type Sender = { readonly node: string; readonly now: () => number };

@@ -120,7 +120,7 @@ const connector =
 
 export const email =
   (settings: EmailSettings, { node }: Sender): Send =>
-  async (notice, signal) => {
+  async (notice, signal, only) => {
     const { timeoutMs } = settings;
     const late = new AbortController();
     let timer = setTimeout(() => late.abort(), timeoutMs);
@@ -138,7 +138,9 @@ export const email =
         );
         done();
       });
-      const sending = transport.sendMail(mailOf(notice, settings, node));
+      const envelope = { from: settings.from, to: [...(only ?? [])] };
+      const mail = { ...mailOf(notice, settings, node), ...(only !== undefined && { envelope }) };
+      const sending = transport.sendMail(mail);
       sending.catch(() => undefined); // An abandoned send rejects when its socket is closed.
       const { rejected, rejectedErrors, response } = await Promise.race([sending, ended(ending)]);
       if (rejected.length === 0) return { outcome: 'delivered', detail: plain(response) };
@@ -146,7 +148,10 @@ export const email =
         (one) => `${one.recipient} (${plain(one.response ?? '')})`,
       );
       const detail = `${plain(response)}, but not to ${(missed ?? rejected).join(', ')}`;
-      return { outcome: 'partial', detail };
+      const deferred = (rejectedErrors ?? [])
+        .filter(({ responseCode = 0 }) => responseCode < 500)
+        .flatMap(({ recipient }) => recipient ?? []);
+      return { outcome: 'partial', detail, deferred };
     } catch (fault) {
       return failed(fault, timeoutMs);
     } finally {

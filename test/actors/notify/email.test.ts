@@ -69,13 +69,13 @@ const notice: Notice = {
   facts: { source: HOSTILE, packets: 3 },
 };
 
-const send = async (port: number, settings: object = {}, what = notice) => {
+const send = async (port: number, settings: object = {}, only?: readonly string[]) => {
   const email = {
     ...{ host: 'localhost', port, from: 'mesh@example.org', to: ['ops@example.org'] },
     ...{ caFile: made.ca, timeoutMs: 20_000, ...settings },
   };
   const channels = await openChannels(config.parse({ email }), { node: 'n1', now: () => 0 });
-  return channels.get('email')!(what, new AbortController().signal);
+  return channels.get('email')!(notice, new AbortController().signal, only);
 };
 
 /** Quoted-printable text as its reader sees it. */
@@ -254,6 +254,23 @@ test('a mail that the server takes for some of its receivers only is told as suc
     outcome: 'partial',
     detail: expect.stringContaining('but not to new@example.org (450 greylisted)'),
   });
+});
+
+test('a greylisted address is named for a retry, which reaches only that address', async () => {
+  const replies = new Map([
+    ['new@example.org', reply(450, 'greylisted')],
+    ['typo@example.org', reply(550, 'no such user')],
+  ]);
+  const { port, mails } = await smtpServer({
+    onRcptTo: ({ address }, _session, done) => done(replies.get(address)),
+  });
+  const to = ['ops@example.org', ...replies.keys()];
+  const { deferred } = await send(port, { to });
+  expect(deferred).toEqual(['new@example.org']);
+  replies.clear();
+  expect(await send(port, { to }, deferred)).toMatchObject({ outcome: 'delivered' });
+  expect(mails.map((one) => one.to)).toEqual([['ops@example.org'], ['new@example.org']]);
+  expect(mails[1]!.text).toMatch(/^To: ops@example.org, new@example.org/m);
 });
 
 test('addresses of a local relay, and of international domains, get mail', async () => {

@@ -194,10 +194,10 @@ export const notifier = (settings: object = {}, disk: Kept = newKept(), laterMs 
       for (const one of unwritten.splice(0)) write(one);
       driver.settle();
     },
-    /** The message under way arrives. */
-    arrive: (): void => {
+    /** The message under way arrives, unless `result` says otherwise. */
+    arrive: (result: Partial<Extract<Self, { kind: 'sent' }>> = {}): void => {
       const { channel, key } = sending.shift()!;
-      driver.send({ kind: 'sent', channel, key, outcome: 'delivered', detail: '' });
+      driver.send({ kind: 'sent', channel, key, outcome: 'delivered', detail: '', ...result });
     },
     /** Time passes, in which the bus answers nothing. */
     wait: (ms: number): void => driver.advance(ms),
