@@ -81,6 +81,13 @@ const reasonOf = (rule: WindowRule | FlowRule, feature: string, value: number): 
 const isOfSource = (rule: WindowRule | FlowRule): boolean =>
   'about' in rule && rule.about === 'source';
 
+/**
+ * Whether a score below the limit speaks against the threat. Few matching flows say nothing about a host's habits over hours, and one
+ * ordinary statistic says nothing about an anomaly in another. Such scores would outvote `math`.
+ */
+const canAcquit = (rule: WindowRule | FlowRule): boolean =>
+  'windowMs' in rule ? rule.threat === 'dos' || rule.threat === 'ddos' : rule.threat !== 'anomaly';
+
 const note = (
   judgement: Judgement,
   set: RuleSet,
@@ -91,6 +98,7 @@ const note = (
   value: number,
   support: number,
 ): void => {
+  if (value < rule.limit && !canAcquit(rule)) return;
   const score = scoreOf(value, rule.limit);
   const before = scoreAt(judgement.scores, subject, threat);
   const best = !(score <= before);

@@ -96,3 +96,16 @@ test('a condition that can never hold is warned about, and the other rules are i
   expect(linesOf(6)).toHaveLength(2);
   expect(linesOf(5)).toEqual([]);
 });
+
+test('a rule for anomalies abstains below its limit, so it hides none of another kind', () => {
+  const rule = { ...RULE, name: 'own', threat: 'anomaly', side: 'source', spanMs: 1_000 };
+  const { table } = engineOf([], [{ ...rule, value: 'icmpPackets', limit: 10 }]).state;
+  const scoreWith = (icmpPackets: number): number => {
+    const aggregates = new Uint8Array(WINDOW.size);
+    WINDOW.set.spanMs(recordsOf(aggregates), 0, 1_000);
+    WINDOW.set.icmpPackets(recordsOf(aggregates), 0, icmpPackets);
+    const batch = { ...batchOf([]), windows: 1, aggregates };
+    return scoreAt(evaluate(table!, newMemory(), batch).scores, 0, 'anomaly');
+  };
+  expect([9, 10].map(scoreWith)).toEqual([Number.NaN, 0.5]);
+});
