@@ -2,8 +2,8 @@
  * The vectors of a flood: the protocols and ports that it uses. A rate limit applies only to those that its report names. At a busy
  * server most packets are those of visitors, so the vectors follow from what the rules have counted, not from what is most frequent.
  */
-import { WINDOW } from '#proto/flow-batch.ts';
-import type { Subject } from './subjects.ts';
+import { WINDOW, windowSide } from '#proto/flow-batch.ts';
+import { SOLE_SHARE, type Subject, UNPROVEN } from './subjects.ts';
 import { type Reason, statisticOf } from './vote.ts';
 
 export const ALL_PORTS = 0;
@@ -42,14 +42,22 @@ const STRAY: Part = {
 };
 const UDP: Part = { protocol: 'udp', packets: get.unansweredUdp };
 const ICMP: Part = { protocol: 'icmp', packets: get.icmpPackets };
+const ALL_UDP: Part = { protocol: 'udp', packets: get.udpPackets };
+const REFLECTED: Part = { protocol: 'udp', packets: get.reflectedPackets };
 
 /** The packets that a statistic of the rules counts, by protocol. */
 const PARTS: ReadonlyMap<string, readonly Part[]> = new Map([
   ['halfOpen', [SYN]],
   ['synPerHandshake', [SYN]],
   ['strays', [STRAY, OTHER]],
+  ['tcpStrays', [STRAY, OTHER]],
   ['unansweredUdp', [UDP]],
-  ['reflectedPackets', [{ protocol: 'udp', packets: get.reflectedPackets }]],
+  ['udpPackets', [ALL_UDP]],
+  ['udpBytes', [ALL_UDP]],
+  ['tcpPackets', [{ protocol: 'tcp', packets: get.tcpPackets }]],
+  ['otherPackets', [{ protocol: '', packets: get.otherPackets }]],
+  ['reflectedPackets', [REFLECTED]],
+  ['reflectedBytes', [REFLECTED]],
   ['lostNames', [{ protocol: 'udp', packets: get.questions }]],
   ['questions', [{ protocol: 'udp', packets: get.questions }]],
   ['icmpPackets', [ICMP]],
@@ -107,3 +115,30 @@ export const vectorsIn = (
       .filter(({ packets }) => packets(view, row) >= Math.min(most, certain))
       .map((part) => ({ protocol: part.protocol, port: portOf(view, row, part) }));
   });
+
+/** A named peer may leave a tenth of the packets to others. From twice that share on, most of the counted packets must be its own. */
+const COUNTED_SHARE_MIN = 2 * (1 - SOLE_SHARE);
+
+/**
+ * Narrows a window's subject to the packets that the strongest reason counts. A few pings beside a download are not about the
+ * download's protocol, port or server.
+ */
+export const countedSubject = (
+  view: DataView,
+  row: number,
+  subject: Subject,
+  reason: Reason | undefined,
+): Subject => {
+  const parts = reason && PARTS.get(statisticOf(reason));
+  if (subject.kind === 'flow' || parts === undefined) return subject;
+  const counts = parts.map(({ packets }) => packets(view, row));
+  const { protocol } = parts[counts.indexOf(Math.max(...counts))]!;
+  const counted = counts.reduce((sum, count) => sum + count);
+  const narrowed =
+    protocol === subject.protocol ? subject : { ...subject, protocol, ports: [], proof: UNPROVEN };
+  if (subject.hasOtherPeers !== true || counted >= COUNTED_SHARE_MIN * subject.packets) {
+    return narrowed;
+  }
+  const peer = windowSide(view, row) === 'source' ? 'target' : 'source';
+  return { ...narrowed, [peer]: '', ports: [] };
+};

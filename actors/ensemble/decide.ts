@@ -3,7 +3,7 @@ import type { Crypto } from '#proto/crypto.ts';
 import { F, FLOW, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
 import { scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
-import { type AttackVector, plainVector, vectorsIn } from './attack-vectors.ts';
+import { type AttackVector, countedSubject, plainVector, vectorsIn } from './attack-vectors.ts';
 import { clockMsOf, type Pending, type Verdict } from './batches.ts';
 import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
@@ -317,7 +317,8 @@ const decideSubject = (
     const ruled = ruledOn(batch, row, decided.threat);
     const severity = severityOf(config, decided.threat, ruled?.severity);
     const vectors = isDenial(decided.threat) ? vectorsOf(batch, row, subject, ruled) : [];
-    const about = subjectOf(decided.threat, subject, soleEndOf(batch, row, decided.threat));
+    const counted = countedSubject(batch.aggregates, row - batch.flows, subject, ruled?.reasons[0]);
+    const about = subjectOf(decided.threat, counted, soleEndOf(batch, row, decided.threat));
     const ofOthers = recalledOfOthers(recall, keys, suspect, opinions.slice(heard.length));
     const { isRecorded } = batch;
     const sighting = { subject: about, vote: decided, severity, ofOthers, vectors, isRecorded };

@@ -70,7 +70,7 @@ export type Subject = {
   readonly bytes: number;
 };
 
-const UNPROVEN: Proof = { handshakeShare: 0, probes: 0, authSessions: 0 };
+export const UNPROVEN: Proof = { handshakeShare: 0, probes: 0, authSessions: 0 };
 const PROVEN: Proof = { handshakeShare: 1, probes: 1, authSessions: 1 };
 /** A flood counts as one of completed connections if at least this share has a handshake. */
 const HANDSHAKE_SHARE_MIN = 0.9;

@@ -2,17 +2,19 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { packetsOf } from '#actors/ensemble/explain/packets.ts';
 import { pathOf } from '#actors/rules/io.ts';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { BATCH_MAX } from '#proto/flow-batch.ts';
-import { captureOf } from '#test/lab/packet.ts';
+import { captureOf, ICMP } from '#test/lab/packet.ts';
 import { address, newScene, type Scene } from '#test/lab/scene.ts';
-import { talk } from '#test/lab/talk.ts';
+import { ask, talk } from '#test/lab/talk.ts';
 import { openChain, type Told } from '../../../bench/detection/chain.ts';
+import { evidenceIn } from './lab-packets.ts';
 
 const SHIPPED = parse(readFileSync(pathOf('rules.yaml'), 'utf8'));
 const RULE = { name: 'own', technique: 'T1048', unit: 'events', limit: 10 };
-const [HOST, PEER] = [address('10.0.0.5'), address('93.1.2.3')];
+const [HOST, PEER, BYSTANDER] = [address('10.0.0.5'), address('93.1.2.3'), address('94.1.2.3')];
 
 const toldOf = async (rules: object, make: (scene: Scene) => void): Promise<readonly Told[]> => {
   const scene = newScene(1, { oneWay: false, v6: false });
@@ -46,4 +48,46 @@ test('a rule on flows that stays below its limit does not hide a beacon', async 
     }
   });
   expect(told[0]?.payload).toMatchObject({ type: 'malware_c2', dst_ip: '93.1.2.3' });
+});
+
+/** For five seconds, with about twenty times as many packets as `each` makes. */
+const besideUpload = (scene: Scene, isOutbound: boolean, each: (atUs: number) => void): void => {
+  const [client, server] = isOutbound ? [HOST, BYSTANDER] : [BYSTANDER, HOST];
+  const line = talk(scene, { client, server, port: 443, atUs: scene.beganUs, tripUs: 1_000 });
+  line.open();
+  for (let turn = 0; turn < 50; turn += 1) {
+    line.say('client', 30_000);
+    line.wait(100_000);
+    each(line.nowUs());
+  }
+};
+
+const ping = (scene: Scene, timeUs: number): void =>
+  void scene.packets.push({ timeUs, from: HOST, to: PEER, protocol: ICMP, icmpType: 8 });
+const query = (scene: Scene, atUs: number): void =>
+  ask(scene, { client: HOST, server: PEER, port: 123, atUs }, 48, 48);
+
+test.each([
+  ['icmpPackets', 'icmp', ping],
+  ['udpPackets', 'udp', query],
+])('a rule on %s blames no server that the host also uses', async (value, protocol, send) => {
+  const windows = [{ ...RULE, threat: 'malware_c2', side: 'source', spanMs: 10_000, value }];
+  const make = (scene: Scene) => besideUpload(scene, true, (at) => send(scene, Math.round(at)));
+  const told = (await toldOf({ windows }, make)).find((one) => one.payload.src_ip === '10.0.0.5')!;
+  expect(told.payload).toMatchObject({ dst_ip: '', protocol, dst_ports: [] });
+  expect(packetsOf(told.payload, evidenceIn(told)).bpf).toBe(`host 10.0.0.5 and ${protocol}`);
+});
+
+test.each([
+  ['udpPackets', 10],
+  ['udpBytes', 760],
+])('a flood by %s is limited as UDP, and not blamed on a visitor', async (value, limit) => {
+  const windows = [{ ...RULE, threat: 'dos', side: 'destination', spanMs: 10_000, value, limit }];
+  const told = await toldOf({ windows }, (scene) =>
+    besideUpload(scene, false, (atUs) =>
+      ask(scene, { client: PEER, server: HOST, port: 123, atUs }, 48, 48),
+    ),
+  );
+  const { payload } = told.find((one) => one.payload.dst_ip === '10.0.0.5')!;
+  expect(payload).toMatchObject({ src_ip: '', protocol: 'udp' });
 });
