@@ -34,6 +34,16 @@ const refuse = (state: State, why: string, fields: Record<string, string>, fx: F
   fx.signal({ kind: 'fact', name: 'limitations', value: `no rules are in force: ${why}` });
 };
 
+const conditionsOf = (table: RuleSet | undefined, name: string): string | undefined =>
+  JSON.stringify(table?.flows.find((rule) => rule.name === name)?.where);
+
+/** The flows that met a rule's earlier conditions must not count towards its new ones. */
+const forgetChanged = ({ table, memory: { tallies } }: State, next: RuleSet): void => {
+  for (const name of tallies.keys()) {
+    if (conditionsOf(table, name) !== conditionsOf(next, name)) tallies.delete(name);
+  }
+};
+
 const onFile = (state: State, text: string, sha256: string, fx: Fx): void => {
   if (state.table?.sha256 === sha256) return;
   const parsed = parseRules(text, sha256);
@@ -41,6 +51,7 @@ const onFile = (state: State, text: string, sha256: string, fx: Fx): void => {
     const kept = state.table?.sha256 ?? 'none';
     return refuse(state, 'the rule file is invalid', { kept, problems: parsed.error }, fx);
   }
+  forgetChanged(state, parsed.value);
   state.table = parsed.value;
   fx.emit('tables_loaded', 1);
   fx.signal({ kind: 'fact', name: 'rules', value: sha256.slice(0, 12) });

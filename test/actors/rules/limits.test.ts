@@ -14,6 +14,7 @@ import { batchOf, calls } from '#test/actors/math/contacts.ts';
 
 const SHIPPED = parse(readFileSync(pathOf('rules.yaml'), 'utf8'));
 const RULE = { threat: 'dos', technique: 'T1499', limit: 1, unit: 'events' };
+const NO_WINDOWS = { windows: 0, aggregates: new Uint8Array(0) };
 const ANY_FLOW = {
   ...RULE,
   name: 'flow',
@@ -108,4 +109,17 @@ test('a rule for anomalies abstains below its limit, so it hides none of another
     return scoreAt(evaluate(table!, newMemory(), batch).scores, 0, 'anomaly');
   };
   expect([9, 10].map(scoreWith)).toEqual([Number.NaN, 0.5]);
+});
+
+test('a flow rule counts anew when its conditions change, and goes on when its limit does', () => {
+  const countAfter = (change: object): number | undefined => {
+    const { state, fx } = engineOf([ANY_FLOW]);
+    evaluate(state.table!, state.memory, { ...batchOf(calls(9, 1)), ...NO_WINDOWS });
+    const text = JSON.stringify({ ...SHIPPED, windows: [], flows: [{ ...ANY_FLOW, ...change }] });
+    core.step(state, { kind: 'file', text, sha256: 'b' }, fx, 0);
+    const next = { ...batchOf(calls(1, 1, { up: 9_000 }, 9)), ...NO_WINDOWS };
+    return evaluate(state.table!, state.memory, next).findings[0]?.reasons[0]?.value;
+  };
+  expect(countAfter({ where: [{ statistic: 'totlen_fwd_pkts', atLeast: 5_000 }] })).toBe(1);
+  expect(countAfter({ limit: 2 })).toBe(10);
 });
