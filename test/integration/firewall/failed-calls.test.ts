@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { NO_PROXY } from '#actors/enforcer/backends/proxy-options.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { fresh, VICTIM } from '#test/kit/machine/namespaces.ts';
 import { programOf } from '#test/kit/machine/programs.ts';
@@ -157,6 +158,17 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     await reconcile(backend, limits, now);
     expect(shown()).toContain('SYNPROXY');
     expect(backend.limitations()).toEqual([]);
+  });
+
+  test('a SYN proxy that only the kernel refuses counts as missing, and a limit on TCP is enforced', async () => {
+    const { backend, limits, shown } = flooded('iptables');
+    // iptables accepts the proxy without a protocol, and the kernel does not.
+    const spoil = `sed '/SYNPROXY/s/-p tcp --tcp-flags [^ ]* [^ ]*//'`;
+    const instead = `${spoil} | ${programOf('iptables-restore')} "$@"; exit`;
+    failing('iptables-restore', '', '$n -gt 0', instead);
+    expect(await backend.restore(limits, now())).toMatchObject([{ ok: true }]);
+    expect(backend.limitations()).toEqual([NO_PROXY]);
+    expect(shown()).not.toMatch(/SYNPROXY|TRIAL/);
   });
 
   test.each(['nftables', 'iptables'])(

@@ -29,6 +29,7 @@ import { ipsetLayout, refuses, SET_PREFIX } from './layout.ts';
 import { parseObserved, parseRules, parseSets, type Rules } from './listing.ts';
 import {
   lateScript,
+  lateTrialScript,
   removalScript,
   rulesScript,
   setTrialScript,
@@ -218,7 +219,7 @@ const trySets = async (tools: Tools): Promise<Result<void, Fault>> => {
   const [{ restore }] = tools.families;
   const tried = await restore(
     RESTORE,
-    trialScript('filter', `-m set --match-set ${TRIAL_SET} src -j RETURN`),
+    trialScript(`-m set --match-set ${TRIAL_SET} src -j RETURN`),
   );
   const gone = await ipset(tools, `destroy ${TRIAL_SET}`);
   return tried.ok ? gone : tried;
@@ -243,8 +244,12 @@ const trySet = async (tools: Tools, set: SetSpec): Promise<Result<void, Fault>> 
 const tryProxy = async (tools: Tools, options: ProxyOptions): Promise<Result<void, Fault>> => {
   for (const { family, restore } of tools.families) {
     if (family === 6 && tools.lacksIpv6) continue;
-    const tried = await restore(RESTORE, trialScript('security', proxyTrial(family, options)));
-    if (tried.ok) continue;
+    const tried = await restore(RESTORE, lateTrialScript([proxyTrial(family, options)]));
+    if (tried.ok) {
+      // The kernel does not see a rule that its own transaction deletes.
+      await restore(RESTORE, removalScript('security', { jumps: [], chains: [TRIAL_CHAIN] }));
+      continue;
+    }
     // This is not reset before the probe, because the limitations may be asked for while it runs.
     tools.lacksAckSets = false;
     return tried;

@@ -296,10 +296,19 @@ export const setTrialScript = (set: SetSpec): string => {
   ].join('\n');
 };
 
-/** Tests whether the kernel accepts a rule, in a temporary chain that the same transaction deletes. */
-export const trialScript = (table: Table, rule: string): string =>
+/** Writes rules into a chain of the table `security` that no packet reaches. */
+export const lateTrialScript = (rules: readonly string[]): string =>
   [
-    `*${table}`,
+    '*security',
+    `:${TRIAL_CHAIN} - [0:0]`,
+    ...rules.map((rule) => `-A ${TRIAL_CHAIN} ${rule}`),
+    'COMMIT\n',
+  ].join('\n');
+
+/** Tests whether iptables accepts a rule. The same transaction deletes it, so the kernel may never see it. */
+export const trialScript = (rule: string): string =>
+  [
+    '*filter',
     `:${TRIAL_CHAIN} - [0:0]`,
     `-A ${TRIAL_CHAIN} ${rule}`,
     `-F ${TRIAL_CHAIN}`,
