@@ -16,7 +16,7 @@ import {
   untrackedLearningRule,
 } from './clients.ts';
 import { idleS, type Meter, meterOf } from './set-scripts.ts';
-import { proxyRules } from './syn-proxy.ts';
+import { proxyRules, proxyTrial } from './syn-proxy.ts';
 
 export const CHAIN = 'CYBERMESH';
 export const HOOKS = ['INPUT', 'FORWARD', 'OUTPUT'] as const;
@@ -48,6 +48,7 @@ export const CHAINS: readonly string[] = [
   ...STAGES.map((stage) => `${CHAIN}-DO-${stage}`),
   ...STOPPING.map((stage) => `${CHAIN}-DO-IN-${stage}`),
   `${CHAIN}-PROXY`,
+  `${CHAIN}-KEEP-PROXY`,
 ];
 
 /** Returns undefined for a set of exempt addresses, because no action is taken on their packets. */
@@ -239,6 +240,10 @@ export const rulesScript = (
     ...ordered.flatMap((set) => victimRules(set, exempt)),
     `-A ${CHAIN}-IN-LIMIT ${talkerRule(family)}`,
     ...(proxyOptions === undefined ? [] : proxyRules(family, own, proxyOptions, proxy)),
+    // No packet reaches this rule. The kernel translates the timestamps of proxied connections only while some rule names the proxy.
+    ...(proxyOptions === undefined
+      ? []
+      : [`-A ${CHAIN}-KEEP-PROXY ${proxyTrial(family, proxyOptions)}`]),
     ...HOOKS.flatMap((hook) => hookRules(hook, family, options, exemptMatches(own, exempt))),
     ...jumps.map((jump) => jump.replace(/^-A/, '-D')),
     ...HOOKS.map((hook) => `-I ${hook} 1 -j ${CHAIN}-${hook}`),

@@ -127,7 +127,7 @@ const skeleton = ({ failsafe, packets, proxyOptions }: TableParts): string[] => 
     ...TRACKING_COUNTS.map((name) => `add counter ${OURS} ${name}`),
     ...clientSets(),
     ...countingChains(),
-    ...(proxyOptions === undefined ? [] : proxyChains()),
+    ...(proxyOptions === undefined ? [] : proxyChains(proxyOptions)),
     ...chains.map((name) => `add chain ${OURS} ${name}`),
     ...['drop', 'reject', 'limit'].flatMap((stage) => [
       `add chain ${OURS} do_${stage}`,

@@ -70,8 +70,15 @@ export const proxyProbe = (options: ProxyOptions): string =>
     `add rule ${OURS}_probe input ${forgetAck(4)}`,
   ].join('\n');
 
-/** The chain must be declared before the rule that jumps to it. */
-export const proxyChains = (): readonly string[] => [`add chain ${OURS} ${PROXY_CHAIN}`];
+/**
+ * The proxy's chain must be declared before the rule that jumps to it. No packet reaches the second chain. The kernel translates the
+ * timestamps of proxied connections only while some rule names the proxy, and those connections outlast their limit.
+ */
+export const proxyChains = (options: ProxyOptions): readonly string[] => [
+  `add chain ${OURS} ${PROXY_CHAIN}`,
+  `add chain ${OURS} keep_proxy`,
+  `add rule ${OURS} keep_proxy ${IS_SYN} ${statement(4, options)}`,
+];
 
 export const proxyRules = (
   sets: readonly SetSpec[],

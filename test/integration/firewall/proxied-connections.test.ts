@@ -1,0 +1,66 @@
+/** A connection that began at the SYN proxy carries data as any other does. */
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import {
+  attackers,
+  type Namespace,
+  type Scene,
+  scene,
+  VICTIM,
+} from '#test/kit/machine/namespaces.ts';
+import { bring, entryOf, KINDS } from './backends.ts';
+
+const PORT = 8080;
+const FAMILIES = [4, 6] as const;
+const target = { ips: [VICTIM[4], VICTIM[6]], protocols: ['tcp'], direction: 'ingress' as const };
+
+const ECHO_SERVICE = `require('node:net').createServer((socket) => socket.on('error', () => {}).pipe(socket))
+  .listen(${PORT}, () => console.log('listening'))`;
+
+/** Opens a connection for each pair of addresses, sends every line of its input through all of them, and prints it when all have echoed it. */
+const CLIENTS = `const { once } = require('node:events');
+const sockets = JSON.parse(process.argv[1]).map(([localAddress, host]) =>
+  require('node:net').connect({ localAddress, host, port: ${PORT} }));
+require('node:readline').createInterface({ input: process.stdin }).on('line', async (line) => {
+  await Promise.all(sockets.map((socket) => (socket.write(line), once(socket, 'data'))));
+  console.log(line);
+});`;
+
+const startIn = ({ name }: Namespace, ...words: readonly string[]) => {
+  const child = spawn('ip', ['netns', 'exec', name, process.execPath, '-e', ...words]);
+  onTestFinished(() => void child.kill());
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  return { input: child.stdin, line: async () => (await lines.next()).value };
+};
+
+for (const { name, has, needs, backend: backendIn } of KINDS) {
+  describe.skipIf(!has)(`${name} ${needs}`, () => {
+    let world: Scene;
+    beforeAll(async () => {
+      world = await scene([]);
+    });
+    afterAll(() => world?.remove());
+
+    test('connections go on when their limit is released, and when it has ended', async () => {
+      const backend = backendIn(world.victim);
+      const limit = entryOf({ action: 'rate_limit', target, ttlMs: 600_000 });
+      await bring(backend, limit);
+      await startIn(world.victim, ECHO_SERVICE).line();
+      // Without the kernel's translation of timestamps each connection hangs with a chance of one half, so there are many.
+      const pairs = FAMILIES.flatMap((family) =>
+        Array.from({ length: 9 }, (_, k) => [attackers(family, k + 1), VICTIM[family]]),
+      );
+      const clients = startIn(world.attacker, CLIENTS, JSON.stringify(pairs));
+      const echoes = async (text: string): Promise<void> => {
+        clients.input.write(`${text}\n`);
+        expect(await clients.line()).toBe(text);
+      };
+      await echoes('limited');
+      await bring(backend, { ...limit, isReleased: true });
+      await echoes('released');
+      await backendIn(world.victim).restore([], Date.now());
+      await echoes('ended');
+    });
+  });
+}
