@@ -9,6 +9,7 @@ import {
   scene,
   VICTIM,
 } from '#test/kit/machine/namespaces.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { bring, entryOf, KINDS } from './backends.ts';
 
 const PORT = 8080;
@@ -26,6 +27,11 @@ require('node:readline').createInterface({ input: process.stdin }).on('line', as
   await Promise.all(sockets.map((socket) => (socket.write(line), once(socket, 'data'))));
   console.log(line);
 });`;
+
+/** Counts the proxy's answers, which have no window, if they offer the segments that fit into 1400 bytes. */
+const COUNTING_OFFERS = `table inet offers { chain input { type filter hook input priority 0
+  meta nfproto ipv4 tcp window 0 tcp option maxseg size 1360 counter
+  meta nfproto ipv6 tcp window 0 tcp option maxseg size 1340 counter; }; }`;
 
 const startIn = ({ name }: Namespace, ...words: readonly string[]) => {
   const child = spawn('ip', ['netns', 'exec', name, process.execPath, '-e', ...words]);
@@ -61,6 +67,20 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
       await echoes('released');
       await backendIn(world.victim).restore([], Date.now());
       await echoes('ended');
+    });
+
+    // Larger segments are lost on the way, and the client learns of that only where ICMP reaches it.
+    test('the proxy asks for no larger segments than the link of the host carries', async () => {
+      const { attacker, victim } = world;
+      victim.configure('link set wire mtu 1400');
+      await victim.ask({ op: 'listen', port: PORT + 1 });
+      await bring(backendIn(victim), entryOf({ action: 'rate_limit', target, ttlMs: 600_000 }));
+      attacker.exec('nft', COUNTING_OFFERS);
+      for (const family of FAMILIES) {
+        const flow = { from: attackers(family, 10), to: VICTIM[family], port: PORT + 1 };
+        expect(await attacker.ask({ op: 'tcp', ...flow, timeoutMs: PATIENCE_MS })).toBe('open');
+      }
+      expect(attacker.exec('nft', 'list table inet offers')).not.toContain('packets 0 ');
     });
   });
 }

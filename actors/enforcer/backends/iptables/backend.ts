@@ -45,7 +45,14 @@ import {
   meterNames,
   presenceScript,
 } from './set-scripts.ts';
-import { ackSetsOf, ackSetsTrial, createAckSets, NO_ACK_SETS, proxyTrial } from './syn-proxy.ts';
+import {
+  ackSetsOf,
+  ackSetsTrial,
+  createAckSets,
+  FIT_SEGMENTS,
+  NO_ACK_SETS,
+  proxyTrial,
+} from './syn-proxy.ts';
 import { isUnlisted, UNLISTED, UNPARSED, unlistedRules } from './unlisted.ts';
 
 type Tables = { readonly family: Family; readonly save: Program; readonly restore: Program };
@@ -244,7 +251,10 @@ const trySet = async (tools: Tools, set: SetSpec): Promise<Result<void, Fault>> 
 const tryProxy = async (tools: Tools, options: ProxyOptions): Promise<Result<void, Fault>> => {
   for (const { family, restore } of tools.families) {
     if (family === 6 && tools.lacksIpv6) continue;
-    const tried = await restore(RESTORE, lateTrialScript([proxyTrial(family, options)]));
+    const tried = await restore(
+      RESTORE,
+      lateTrialScript([proxyTrial(family, options), FIT_SEGMENTS]),
+    );
     if (tried.ok) {
       // The kernel does not see a rule that its own transaction deletes.
       await restore(RESTORE, removalScript('security', { jumps: [], chains: [TRIAL_CHAIN] }));

@@ -16,7 +16,7 @@ import {
   untrackedLearningRule,
 } from './clients.ts';
 import { idleS, type Meter, meterOf } from './set-scripts.ts';
-import { proxyRules, proxyTrial } from './syn-proxy.ts';
+import { FIT_SEGMENTS, isProxied, proxyRules, proxyTrial } from './syn-proxy.ts';
 
 export const CHAIN = 'CYBERMESH';
 export const HOOKS = ['INPUT', 'FORWARD', 'OUTPUT'] as const;
@@ -240,6 +240,9 @@ export const rulesScript = (
     ...ordered.flatMap((set) => victimRules(set, exempt)),
     `-A ${CHAIN}-IN-LIMIT ${talkerRule(family)}`,
     ...(proxyOptions === undefined ? [] : proxyRules(family, own, proxyOptions, proxy)),
+    ...(proxyOptions !== undefined && own.some(isProxied)
+      ? [`-A ${CHAIN}-OUTPUT ${FIT_SEGMENTS}`]
+      : []),
     // No packet reaches this rule. The kernel translates the timestamps of proxied connections only while some rule names the proxy.
     ...(proxyOptions === undefined
       ? []

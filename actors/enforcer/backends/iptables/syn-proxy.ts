@@ -23,7 +23,7 @@ const target = (family: Family, { windowScale }: ProxyOptions): string =>
   `-j SYNPROXY --mss ${SEGMENT_BYTES[family]} --wscale ${windowScale} --timestamp --sack-perm`;
 
 /** Selects the inbound limits that can name TCP. A limit without a protocol is not proxied, because it may concern any traffic. */
-const isProxied = ({ direction, effect, shape }: SetSpec): boolean =>
+export const isProxied = ({ direction, effect, shape }: SetSpec): boolean =>
   direction === 'in' &&
   effect.action === 'rate_limit' &&
   !effect.dryRun &&
@@ -62,6 +62,10 @@ export const createAckSets = (set: SetSpec): readonly string[] =>
 /** A rule that the kernel accepts only if it has the SYN proxy. */
 export const proxyTrial = (family: Family, options: ProxyOptions): string =>
   `${IS_SYN} ${target(family, options)}`;
+
+/** The proxy offers the segments of Ethernet, which may not fit into the host's link. This rule lowers the offer, and never raises one. */
+export const FIT_SEGMENTS =
+  '! -o lo -p tcp --tcp-flags SYN,RST,ACK SYN,ACK -j TCPMSS --clamp-mss-to-pmtu';
 
 /** The rules of `chain`, which gets no packets of established connections. Empty where no limit needs the proxy. */
 export const proxyRules = (

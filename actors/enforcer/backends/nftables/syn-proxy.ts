@@ -30,6 +30,9 @@ const IS_ADJUSTED = 'ct status 0x40';
  * only with the client's first data or a second later. An echo of 0 is not checked.
  */
 const CLEAR_ECHO = `iif lo ${IS_ADJUSTED} ${IS_ACK} tcp option timestamp tsecr set 0`;
+/** The proxy offers the segments of Ethernet, which may not fit into the host's link. Only the proxy answers a SYN without a window. */
+const FIT_SEGMENTS =
+  'tcp flags & (syn | rst | ack) == syn | ack tcp window 0 tcp option maxseg size set rt mtu';
 
 /** The connections whose ACKs the proxy has got. The name is that of a meter, so that the agent ignores the elements. */
 const acksOf = (family: Family): string => `m_acks${family}`;
@@ -66,6 +69,8 @@ export const proxyProbe = (options: ProxyOptions): string =>
     `add chain ${OURS}_probe input { type filter hook input priority 0; }`,
     `add rule ${OURS}_probe input tcp dport 1 ct state invalid,untracked ${statement(4, options)}`,
     `add rule ${OURS}_probe input ${CLEAR_ECHO}`,
+    `add chain ${OURS}_probe output { type filter hook output priority 0; }`,
+    `add rule ${OURS}_probe output ${FIT_SEGMENTS}`,
     declareAcks(`${OURS}_probe`, 4),
     `add rule ${OURS}_probe input ${forgetAck(4)}`,
   ].join('\n');
@@ -92,6 +97,7 @@ export const proxyRules = (
   const open = portList(failsafe, 'tcp', '-').join(', ');
   return [
     `add chain ${OURS} late { type filter hook input priority ${LATE_PRIORITY}; policy accept; }`,
+    `insert rule ${OURS} output oif != lo ${FIT_SEGMENTS}`,
     `${late} ${CLEAR_ECHO}`,
     `${late} iif lo accept`,
     ...(open === '' ? [] : [`${late} tcp dport { ${open} } accept`]),
