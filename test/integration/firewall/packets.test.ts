@@ -90,6 +90,12 @@ for (const { name, family, has, needs, lateMs, backend: backendIn } of SIDES) {
       expect(await inward(family)).toBe(0);
     });
 
+    test(`an IPv${family} host that is rejected both ways is told so too`, IN_TURN, async () => {
+      await enforce({ action: 'reject', target: { ips } });
+      expect(await connects(family)).toBe('ECONNREFUSED');
+      expect([await inward(family), await outward(family)]).toEqual([0, 0]);
+    });
+
     test(`egress stops IPv${family} packets to a host, not those from it`, IN_TURN, async () => {
       await enforce({ target: { ips, direction: 'egress' } });
       expect(await outward(family)).toBe(0);

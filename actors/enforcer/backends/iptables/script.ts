@@ -185,9 +185,14 @@ const hookRules = (
 const rejectRules = (family: Family, sets: readonly SetSpec[]): readonly string[] => {
   if (!sets.some((set) => stageOf(set) === 'REJECT')) return [];
   const answer = family === 4 ? 'icmp-admin-prohibited' : 'icmp6-adm-prohibited';
+  const icmp = family === 4 ? '-p icmp --icmp-type 3/13' : '-p icmpv6 --icmpv6-type 1/1';
   return [
     `-A ${CHAIN}-DO-REJECT -p tcp -j REJECT --reject-with tcp-reset`,
     `-A ${CHAIN}-DO-REJECT -j REJECT --reject-with ${answer}`,
+    // A policy for both directions would stop its own rejections. The kernel marks them as related to the rejected packet.
+    ...['-p tcp --tcp-flags RST RST', icmp].map(
+      (rejection) => `-A ${CHAIN}-OUTPUT ${rejection} -m conntrack --ctstate RELATED -j RETURN`,
+    ),
   ];
 };
 

@@ -45,6 +45,10 @@ const blockingRules = (set: SetSpec): readonly string[] => {
 const REJECTING: readonly string[] = [
   `add rule ${OURS} do_reject meta l4proto tcp reject with tcp reset`,
   `add rule ${OURS} do_reject reject with icmpx type admin-prohibited`,
+  // A policy for both directions would stop its own rejections. The kernel marks them as related to the rejected packet.
+  ...['tcp flags & rst == rst', 'icmp type 3 icmp code 13', 'icmpv6 type 1 icmpv6 code 1'].map(
+    (rejection) => `insert rule ${OURS} output ct state related ${rejection} accept`,
+  ),
 ];
 
 const rulesOf = (set: SetSpec, all: readonly SetSpec[]): readonly string[] => {
