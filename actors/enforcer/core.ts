@@ -44,6 +44,7 @@ import {
   countActive,
   type Entry,
   expired,
+  lapsed,
   newRegistry,
   restartIdleTime,
 } from './policies/registry.ts';
@@ -167,9 +168,11 @@ const tick = (state: State, fx: Fx, atMs: number): void => {
 };
 
 const archiveEnded = ({ registry }: State, fx: Fx, atMs: number): void => {
+  const entries = lapsed(registry, atMs);
+  for (const entry of entries) entry.endedAtMs = atMs;
   const forgotten = archive(registry, atMs);
-  if (forgotten.length > 0) {
-    fx.io('save', { entries: [], acks: [], forgotten, positions: [], admitted: [] });
+  if (entries.length + forgotten.length > 0) {
+    fx.io('save', { entries, acks: [], forgotten, positions: [], admitted: [] });
   }
 };
 

@@ -14,7 +14,7 @@ import {
   touched,
 } from '#proto/policy.ts';
 import { ok, type Result } from '#proto/result.ts';
-import { desired, type Entry } from '../policies/registry.ts';
+import { desired, type Entry, hasTimeLeft } from '../policies/registry.ts';
 import { type Refusal, refusal, type VerifiedUpdate } from '../proof/verification.ts';
 import {
   type CutOffPeers,
@@ -202,7 +202,7 @@ export const judge = (
   // A policy that was removed or refused for an allowance or a protected address stays so, however late another proof arrives.
   if (isSame && previous.status === 'removed') return known;
   // The policy has used up its lifetime, even if a clock that is behind says otherwise.
-  if (isSame && previous.status === 'expired') return known;
+  if (isSame && (previous.status === 'expired' || !hasTimeLeft(previous, atMs))) return known;
   // Only an approval or a survey of the host releases a held policy, so the outcome does not depend on how late a validator is.
   if (isSame && previous.status === 'held') return known;
   // The chain has judged the evidence. The agent repeats the checks that need no evidence, with its own limits.

@@ -35,6 +35,7 @@ import {
   type Entry,
   inForce,
   isActive,
+  knownOf,
 } from './registry.ts';
 import { noteRefusal } from './unenforced.ts';
 
@@ -247,7 +248,7 @@ const judgeAll = (
   totals.allowed = totals.allowed.filter((entry) => desired(entry, atMs));
   for (const verification of verifications) {
     const situation = {
-      known: (id: string) => registry.entries.get(id),
+      known: (id: string) => knownOf(registry, id, atMs),
       active: totals.active,
       lastMinute: countLastMinute(admissions, atMs),
       tooSoon: (rule: PolicyRule) => admissionCap(rule, { history: admissions, atMs, crypto }),

@@ -94,7 +94,7 @@ export type PolicyView = {
 
 export type Registry = {
   readonly entries: Map<string, Entry>;
-  /** The policies that ended last, oldest first. They are kept for operators to look up, and affect no decision. */
+  /** The policies that ended last, oldest first. They are kept for operators to look up, and against a clock that is set back. */
   readonly history: Map<string, Entry>;
 };
 
@@ -114,9 +114,13 @@ export function* desiredRules(registry: Registry, atMs: number): Generator<Polic
   for (const entry of registry.entries.values()) if (desired(entry, atMs)) yield entry.rule;
 }
 
+/** A policy that was seen to end has no time left, even if the clock has been set back since. */
+export const hasTimeLeft = ({ expiresMs, endedAtMs }: Entry, atMs: number): boolean =>
+  expiresMs > Math.max(atMs, endedAtMs);
+
 /** Whether the backend should enforce the policy. A failed policy is retried until it expires. */
 export const desired = (entry: Entry, atMs: number): boolean =>
-  (inForce(entry) || entry.status === 'failed') && entry.expiresMs > atMs;
+  (inForce(entry) || entry.status === 'failed') && hasTimeLeft(entry, atMs);
 
 /** The current `allow` policies. No policy that overlaps one of them is enforced. */
 export const allowances = (registry: Registry, atMs: number): readonly Entry[] =>
@@ -126,7 +130,7 @@ export const allowances = (registry: Registry, atMs: number): readonly Entry[] =
     .toArray();
 
 export const isHeld = (entry: Entry, atMs: number): boolean =>
-  entry.status === 'held' && entry.expiresMs > atMs;
+  entry.status === 'held' && hasTimeLeft(entry, atMs);
 
 export const allHeld = (registry: Registry, atMs: number): readonly Entry[] =>
   [...registry.entries.values()].filter((entry) => isHeld(entry, atMs));
@@ -158,6 +162,19 @@ export const expired = (registry: Registry, atMs: number): readonly Entry[] =>
   [...registry.entries.values()].filter(
     (entry) => entry.status === 'applied' && entry.expiresMs <= atMs,
   );
+
+/** Policies whose time has run out while they were failed or held, and whose end is not recorded yet. They keep their status. */
+export const lapsed = (registry: Registry, atMs: number): readonly Entry[] =>
+  [...registry.entries.values()].filter(
+    ({ status, expiresMs, endedAtMs }) =>
+      (status === 'failed' || status === 'held') && expiresMs <= atMs && endedAtMs < expiresMs,
+  );
+
+/** The last policy with this id. The history counts only if the clock was set back to before that policy's end. */
+export const knownOf = (registry: Registry, id: string, atMs: number): Entry | undefined => {
+  const ended = registry.history.get(id);
+  return registry.entries.get(id) ?? (ended && ended.expiresMs > atMs ? ended : undefined);
+};
 
 /**
  * Moves policies to the history once they cannot come back, because any proof of them would be refused as expired. Returns the ids

@@ -3,7 +3,7 @@ import { holderOf, isOfBadCopy } from '#proto/ack-codes.ts';
 import { firstOf, plain } from '#proto/text.ts';
 import type { Refusal, VerifiedUpdate } from '../proof/verification.ts';
 import type { Fx, State } from '../state.ts';
-import { codedReason, type Entry, type Unenforced } from './registry.ts';
+import { codedReason, type Entry, hasTimeLeft, type Unenforced } from './registry.ts';
 
 const POLICIES_SHOWN = 5;
 const TARGETS_SHOWN = 3;
@@ -41,7 +41,7 @@ export const tellUnenforced = (state: State, fx: Fx, atMs: number): void => {
   }
   const all = [...refused.values()];
   for (const entry of registry.entries.values()) {
-    const one = entry.expiresMs > atMs ? unenforcedOf(entry) : undefined;
+    const one = hasTimeLeft(entry, atMs) ? unenforcedOf(entry) : undefined;
     if (one !== undefined) all.push(one);
   }
   all.sort((a, b) => b.height - a.height);
