@@ -32,7 +32,7 @@ import { handOver, otherOwnerOf } from './ownership.ts';
 export { DiskFullError, DiskReadOnlyError, DiskRefusal, isDiskRefusal } from './disk-refusal.ts';
 
 const READ_ONLY = new Set(['EACCES', 'EPERM']);
-const SQLITE_READONLY = 8;
+export const SQLITE_READONLY = 8;
 const SQLITE_IOERR = 10;
 const SQLITE_FULL = 13;
 const SQLITE_CANTOPEN = 14;

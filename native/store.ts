@@ -8,6 +8,7 @@ import {
   isBadPage,
   isDiskReadOnly,
   isReadOnly,
+  SQLITE_READONLY,
   sqliteCode,
 } from './disk.ts';
 import { DatabaseSync } from './sqlite.ts';
@@ -132,6 +133,11 @@ const damaged = (path: string, reason: string): StoreError => {
   return new StoreError('damaged', path, `${reason}; ${cause}: ${remedy}`);
 };
 
+const unwritable = (path: string): StoreError => {
+  const remedy = `let this user write to ${dirname(path)} and the files in it, or give another data folder`;
+  return new StoreError('read-only', path, `it may not be written to; ${remedy}`);
+};
+
 /** Distinguishes a full or read-only disk and a missing write permission from a damaged file. */
 export const openingFault = (cause: unknown, path: string, otherwise: StoreErrorCode): Error => {
   const fault = diskFault(cause, path);
@@ -140,8 +146,7 @@ export const openingFault = (cause: unknown, path: string, otherwise: StoreError
   if (isBadPage(fault) || sqliteCode(fault) === SQLITE_NOTADB)
     return damaged(path, reasonOf(fault));
   if (!isReadOnly(fault, path)) return new StoreError(otherwise, path, reasonOf(fault));
-  const remedy = `let this user write to ${dirname(path)}, or give another data folder`;
-  return new StoreError('read-only', path, `it may not be written to; ${remedy}`);
+  return unwritable(path);
 };
 
 /** Returns the integrity checks to run. Tables that do not exist yet are skipped. */
@@ -222,7 +227,10 @@ const written = <T>(path: string, write: () => T): T => {
   try {
     return write();
   } catch (cause) {
-    throw diskFault(cause, path);
+    const fault = diskFault(cause, path);
+    if (sqliteCode(fault) !== SQLITE_READONLY) throw fault;
+    // A file that this user may only read opens without an error. Callers tell a failed write from a bug by SQLite's code.
+    throw Object.assign(unwritable(path), { errcode: SQLITE_READONLY });
   }
 };
 

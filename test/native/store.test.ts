@@ -160,3 +160,15 @@ test('one failed read is not taken for damage, neither at opening nor in a query
   expect(() => store.transaction(() => count.get())).toThrow('malformed');
   store.close();
 });
+
+test('a write to a file that opens only for reading, as one that root has restored, names the file and the remedy', () => {
+  const path = join(folder, 'restored.db');
+  const store = openStore(path, { migrations: [FIRST] });
+  onTestFinished(() => store.close());
+  // Root may write to any file, and SQLite gives the same error for this.
+  store.statement('PRAGMA query_only = ON').run();
+  const insert = () => store.statement("INSERT INTO entry VALUES ('k', x'01')").run();
+  const said = `store ${path}: it may not be written to; let this user write to ${folder} and the files in it`;
+  expect(insert).toThrow(said);
+  expect(() => store.transaction(insert)).toThrow(said);
+});
