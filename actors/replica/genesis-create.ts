@@ -111,7 +111,7 @@ const create = (view: TopologyView): Result<Prepared, string> => {
   if (existsSync(file) !== existsSync(pinFile(file))) {
     const missing = existsSync(file) ? pinFile(file) : file;
     return err(
-      `${missing} is missing, although the other file of its pair exists: restore it, or remove the whole data folder`,
+      `${missing} is missing, although the other file of its pair exists: restore it, or start a new chain (docs/recovery.md#a-new-chain)`,
     );
   }
   if (!existsSync(file)) {

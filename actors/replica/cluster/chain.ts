@@ -65,7 +65,7 @@ export const prepareChain = (
     const lost = [file, pinFile(file)].find((one) => !existsSync(one));
     if (lost !== undefined && hasBegun(folderOf)) {
       return err(
-        `${lost} is missing, although validators have run on it: restore it, or remove the whole data folder`,
+        `${lost} is missing, although validators have run on it: restore it, or move the whole data folder away to start a new chain`,
       );
     }
     if (!existsSync(file)) {
