@@ -74,9 +74,16 @@ export const isAckedEarly = ({ words }: Connections, at: number): boolean =>
 const isWordAfterPause = ({ turn }: Connections, p: Segment): boolean =>
   turn.idleSeconds >= SILENCE_MIN_S && p.payloadBytes > 0 && p.payloadBytes <= WORD_BYTES_MAX;
 
+/** The sizes of a record of TLS 1.3, and of TLS 1.2 with AES-GCM, that holds only an RST_STREAM frame of HTTP/2 (RFC 9113, 6.4). */
+const CANCEL_BYTES: ReadonlySet<number> = new Set([35, 42]);
+
+/** An HTTP/2 client keeps its connection when it cancels a request, and its next request is compressed to a few bytes. */
+const isCancel = (p: Segment): boolean => CANCEL_BYTES.has(p.payloadBytes);
+
 /** Whether a TLS client adds a few bytes to an unanswered request after a pause. */
 const isDrip = (table: Connections, at: number, p: Segment): boolean =>
   isWordAfterPause(table, p) &&
+  !isCancel(p) &&
   TLS_WEB_PORTS.has(p.destinationPort) &&
   table.words[at + E.state] === STATE.complete &&
   table.words[at + E.speech] === SPEECH.secret &&
@@ -111,7 +118,8 @@ const heedWords = (table: Connections, at: number, p: Segment): void => {
       !turn.fromInitiator && turn.idleSeconds <= AT_ONCE_S && p.speech !== SPEECH.webError;
     setWait(words, at, turn.resumed ? WAIT.none : WAIT.stalled);
   } else if (turn.fromInitiator) {
-    if (wait !== WAIT.added) setWait(words, at, isDrip(table, at, p) ? WAIT.added : WAIT.none);
+    if (wait === WAIT.added && !isCancel(p)) return;
+    setWait(words, at, isDrip(table, at, p) ? WAIT.added : WAIT.none);
   } else if (p.speech === SPEECH.webError) setWait(words, at, WAIT.refused);
   else if (p.speech === SPEECH.secret && p.second - words[at + E.firstSecond]! >= SILENCE_MIN_S) {
     setWait(words, at, WAIT.served);

@@ -170,6 +170,21 @@ test.each([
   expect(await reported({ port: 443 }, script)).toEqual(expected);
 });
 
+test.each([
+  ['TLS 1.3', 35],
+  ['TLS 1.2', 42],
+])('a client of HTTP/2 over %s may cancel one request after another', async (_, cancelBytes) => {
+  const script: Script = (line) => {
+    shakeHands(line);
+    line.say('client', 200, DATA);
+    for (const bytes of [cancelBytes, 47, cancelBytes, 47, cancelBytes]) {
+      line.wait(5e6);
+      line.say('client', bytes, DATA);
+    }
+  };
+  expect(await reported({ port: 443, perSecond: 5 }, script)).toEqual([]);
+});
+
 test('a slow request over TLS still counts if its client closes after the server', async () => {
   const script: Script = (line, scene) => {
     words(2)(line, scene);
