@@ -152,7 +152,7 @@ const presumed = z.object({ subject: z.object({ presumedLogins: z.number() }) })
 const LOGIN_DOUBTS: ReadonlyMap<number | undefined, string> = new Map([
   [
     LOGIN_DOUBT.inferred,
-    'the failed logins are only inferred from flow sizes, logs or cut-off packets',
+    'the failed logins are only inferred from flow sizes, logs, cut-off packets or timeouts',
   ],
   [
     LOGIN_DOUBT.outdated,

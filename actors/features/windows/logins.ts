@@ -34,6 +34,20 @@ export const failedLogins = (windows: Windows, turn: Turn, servicePort: number):
   return Math.max(1, Math.min(SSH_TRIES_MAX, turn.refusals - SSH_PREFACES));
 };
 
+/** Times are whole seconds, so this is more than one. */
+const WAITED_MIN_S = 2;
+
+/**
+ * Whether an SSH client gives up waiting for the result of its first login, as it does when the server's directory hangs. One response
+ * may have come, which accepts a key before it is used. A guesser need not wait for a refusal either, so the session still counts.
+ */
+const isGivenUp = (turn: Turn): boolean =>
+  turn.speech === SPEECH.ssh &&
+  turn.fromInitiator &&
+  turn.lastAnswerBytes === 0 &&
+  turn.idleSeconds >= WAITED_MIN_S &&
+  turn.refusals <= SSH_PREFACES + 1;
+
 /** Whether a finished session looks like a failed login. Protocols with readable rejections do not need this heuristic. */
 const isFailedLogin = (windows: Windows, turn: Turn, servicePort: number): boolean => {
   const { authSessionBytesMax, authSessionSecondsMax } = windows.settings;
@@ -223,7 +237,7 @@ export const countLogins = (
   if (logins === 0) return;
   plus(host, C.authSessions, weight * logins);
   host.authPort = servicePort;
-  if (logins > 0 && !turn.isLoginUnseen && turn.speech !== SPEECH.cut)
+  if (logins > 0 && !turn.isLoginUnseen && turn.speech !== SPEECH.cut && !isGivenUp(turn))
     plus(host, C.seenRefusals, weight * logins);
   if (logins > 0 && !isKnown) noteStranger(windows, host, turn, servicePort);
   if (windows.segment.protocol === UDP) host.datagramLoginSecond = windows.segment.second;

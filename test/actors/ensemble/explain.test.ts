@@ -351,7 +351,7 @@ test('it is named as a reason against a drop that no rule accuses', () => {
 });
 
 test.each([
-  [1, 'the failed logins are only inferred from flow sizes, logs or cut-off packets'],
+  [1, 'the failed logins are only inferred from flow sizes, logs, cut-off packets or timeouts'],
   [2, 'it has logged in there within the hour, so its password or key may be outdated'],
 ])('of logins that may be no guesses, it says why nobody is dropped: %d', (presumedLogins, why) => {
   const payload = payloadOf({ type: 'brute_force', src_ip: SOURCE, spoofable: true });

@@ -328,3 +328,29 @@ test.each([2, 3])('%i calls of an API a second, at random times, are no beacon',
   };
   expect(await reported({ port: 443, perSecond: n, isOutbound: true }, script)).toEqual([]);
 });
+
+/** An SSH client offers a key after the server's two prefaces, and gets `answers` before it closes. */
+const offersKey =
+  (answers: number): Script =>
+  (line) => {
+    line.say('client', 41, 'SSH-2.0-OpenSSH_9.2');
+    line.say('server', 41, 'SSH-2.0-OpenSSH_9.2');
+    const sizes = [1_088, 1_288, 48, 524, 60, 44, 60, 76, 140];
+    for (const [k, bytes] of sizes.entries()) line.say(k % 2 === 0 ? 'client' : 'server', bytes);
+    for (let n = 0; n < answers; n += 1) {
+      line.wait(3e6);
+      line.say('server', 76);
+      line.say('client', 140);
+    }
+    line.wait(answers === 1 ? 0 : 8e6);
+    line.close('client');
+  };
+
+test.each([
+  ['gives up on a server that never checks its key', 0, 'rate_limit'],
+  ['is refused slowly', 1, 'drop'],
+  ['is refused twice before it gives up', 2, 'drop'],
+])('an SSH client that %s', async (_, answers, action) => {
+  const found = await reported({ port: 22, perSecond: 1 }, offersKey(answers));
+  expect(found).toEqual([`brute_force ${action}`]);
+});
