@@ -82,11 +82,9 @@ const DISMISSED_DOWN_DIFFERS_MAX = 40;
 
 /**
  * LDAP and Redis. They answer a valid request with as few bytes as a wrong password, and leave it to the client to close the connection.
- * So over TLS, a program that connects for each request cannot be told from a guesser.
+ * So over TLS, a program that connects for each request cannot be told from a guesser. In plain text, their rejections are recognised directly.
  */
 const TERSE: ReadonlySet<number> = new Set([389, 636, 3268, 3269, 6379, 6380]);
-const isTerse = (contact: Contact): boolean =>
-  TERSE.has(contact.toPort) && has(contact, CLUE.hello);
 
 /** Mail programs keep retrying an outdated password, which gives every session one size. In some logs, retransmissions change that of a few. */
 const MAILBOXES: ReadonlySet<number> = new Set([...MAIL, 110, 143]);
@@ -158,7 +156,7 @@ export const repeat = (
   const isLogin = LOGINS.has(toPort) || (isHidden && UPGRADED.has(toPort));
   // An unknown protocol from an external client is treated like an encrypted one.
   if (!isLogin && !(isStranger && (isHidden || has(contact, CLUE.unheard)))) return undefined;
-  if (has(contact, CLUE.asks) || !isShort(contact) || isTerse(contact)) return undefined;
+  if (has(contact, CLUE.asks) || !isShort(contact) || TERSE.has(toPort)) return undefined;
   const key = `${source}${target}${toPort}`;
   const series = keptAt(kept, key, () => begin(contact));
   if (!isWithin(WITHIN_S, series.sinceS, contact)) Object.assign(series, begin(contact));

@@ -126,6 +126,13 @@ test.each([389, 636, 6_379])(
   },
 );
 
+test.each([389, 6_379])(
+  'plain sessions on port %i are not judged by their sizes, because a refusal would be readable',
+  (port) => {
+    expect(judge(guesses(100, { port, clues: CLUE.unheard }))).toEqual([]);
+  },
+);
+
 const PORTS = [21, 22, 23, 25, 53, 80, 110, 111, 135, 139, 143, 443, 445, 993, 995, 3306];
 
 test('a scan that waits a minute between two ports is found within the hour', () => {
