@@ -13,6 +13,9 @@ export const WINDOW_SPANS_MS = [1_000, 10_000, 60_000] as const;
 /** The window of a network sums those of its flooded hosts, which count as its peers. It has only this span. */
 export const NETWORK_SPAN_MS = 10_000;
 
+/** From this many DNS queries on, a window names its busiest peer only if that has half of them. */
+export const ATTRIBUTED_QUESTIONS_MIN = 100;
+
 /** The /24 or /64 whose window includes this address. */
 export const networkOf = (address: Address): Cidr => {
   const bits = isV4(address) ? 120 : 64;

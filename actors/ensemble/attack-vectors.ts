@@ -3,6 +3,7 @@
  * server most packets are those of visitors, so the vectors follow from what the rules have counted, not from what is most frequent.
  */
 import { WINDOW, windowSide } from '#proto/flow-batch.ts';
+import { ATTRIBUTED_QUESTIONS_MIN } from '#proto/window.ts';
 import { SOLE_SHARE, type Subject, UNPROVEN } from './subjects.ts';
 import { type Reason, statisticOf } from './vote.ts';
 
@@ -44,6 +45,7 @@ const UDP: Part = { protocol: 'udp', packets: get.unansweredUdp };
 const ICMP: Part = { protocol: 'icmp', packets: get.icmpPackets };
 const ALL_UDP: Part = { protocol: 'udp', packets: get.udpPackets };
 const REFLECTED: Part = { protocol: 'udp', packets: get.reflectedPackets };
+const QUESTIONS: Part = { protocol: 'udp', packets: get.questions };
 
 /** The packets that a statistic of the rules counts, by protocol. */
 const PARTS: ReadonlyMap<string, readonly Part[]> = new Map([
@@ -58,8 +60,8 @@ const PARTS: ReadonlyMap<string, readonly Part[]> = new Map([
   ['otherPackets', [{ protocol: '', packets: get.otherPackets }]],
   ['reflectedPackets', [REFLECTED]],
   ['reflectedBytes', [REFLECTED]],
-  ['lostNames', [{ protocol: 'udp', packets: get.questions }]],
-  ['questions', [{ protocol: 'udp', packets: get.questions }]],
+  ['lostNames', [QUESTIONS]],
+  ['questions', [QUESTIONS]],
   ['icmpPackets', [ICMP]],
   ['unasked', [SYN, STRAY, OTHER, UDP, ICMP]],
 ]);
@@ -119,24 +121,33 @@ export const vectorsIn = (
 /** A named peer may leave a tenth of the packets to others. From twice that share on, most of the counted packets must be its own. */
 const COUNTED_SHARE_MIN = 2 * (1 - SOLE_SHARE);
 
+/** Whether the peer that the window names is known to have most of these packets. */
+const isOfPeer = (view: DataView, row: number, parts: readonly Part[]): boolean => {
+  const counted = parts.reduce((sum, { packets }) => sum + packets(view, row), 0);
+  if (parts.includes(QUESTIONS) && counted >= ATTRIBUTED_QUESTIONS_MIN) return true;
+  return counted >= COUNTED_SHARE_MIN * get.packets(view, row);
+};
+
 /**
- * Narrows a window's subject to the packets that the strongest reason counts. A few pings beside a download are not about the
- * download's protocol, port or server.
+ * Narrows a window's subject to the packets that its reasons count, if each counts one kind. A few pings beside a download are not
+ * about the download's protocol, port or server. The strongest reason gives the protocol, and any of them can justify the peer.
  */
 export const countedSubject = (
   view: DataView,
   row: number,
   subject: Subject,
-  reason: Reason | undefined,
+  reasons: readonly Reason[],
 ): Subject => {
-  const parts = reason && PARTS.get(statisticOf(reason));
-  if (subject.kind === 'flow' || parts === undefined) return subject;
-  const counts = parts.map(({ packets }) => packets(view, row));
-  const { protocol } = parts[counts.indexOf(Math.max(...counts))]!;
-  const counted = counts.reduce((sum, count) => sum + count);
+  if (subject.kind === 'flow') return subject;
+  const kinds = reasons.map((reason) => PARTS.get(statisticOf(reason)));
+  const [strongest] = kinds;
+  if (strongest === undefined || !kinds.every((parts) => parts !== undefined)) return subject;
+  const { protocol } = strongest.reduce((most, part) =>
+    part.packets(view, row) > most.packets(view, row) ? part : most,
+  );
   const narrowed =
     protocol === subject.protocol ? subject : { ...subject, protocol, ports: [], proof: UNPROVEN };
-  if (subject.hasOtherPeers !== true || counted >= COUNTED_SHARE_MIN * subject.packets) {
+  if (subject.hasOtherPeers !== true || kinds.some((parts) => isOfPeer(view, row, parts))) {
     return narrowed;
   }
   const peer = windowSide(view, row) === 'source' ? 'target' : 'source';

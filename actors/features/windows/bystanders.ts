@@ -1,5 +1,6 @@
 /** Whether the busiest peer of a window has no part in the attack that the window shows, and so must not be named. */
 import { WINDOW } from '#proto/flow-batch.ts';
+import { ATTRIBUTED_QUESTIONS_MIN } from '#proto/window.ts';
 import { C, COARSE, COARSE_SECONDS, FINE, settle, sumOf } from './counters.ts';
 import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
@@ -9,7 +10,7 @@ import { hashAddress } from './sketch.ts';
 const ATTACKS = [
   { counter: C.requests, of: WINDOW.get.requests, countMin: 100 },
   { counter: C.handshakes, of: WINDOW.get.handshakes, countMin: 100 },
-  { counter: C.questions, of: WINDOW.get.questions, countMin: 100 },
+  { counter: C.questions, of: WINDOW.get.questions, countMin: ATTRIBUTED_QUESTIONS_MIN },
   { counter: C.fatalPackets, of: WINDOW.get.fatalPackets, countMin: 1 },
 ] as const;
 

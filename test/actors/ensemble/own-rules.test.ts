@@ -6,7 +6,8 @@ import { packetsOf } from '#actors/ensemble/explain/packets.ts';
 import { pathOf } from '#actors/rules/io.ts';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { BATCH_MAX } from '#proto/flow-batch.ts';
-import { captureOf, ICMP } from '#test/lab/packet.ts';
+import { lookUp, TYPE } from '#test/lab/names.ts';
+import { captureOf, ICMP, UDP } from '#test/lab/packet.ts';
 import { address, newScene, type Scene } from '#test/lab/scene.ts';
 import { ask, talk } from '#test/lab/talk.ts';
 import { openChain, type Told } from '../../../bench/detection/chain.ts';
@@ -90,4 +91,33 @@ test.each([
   );
   const { payload } = told.find((one) => one.payload.dst_ip === '10.0.0.5')!;
   expect(payload).toMatchObject({ src_ip: '', protocol: 'udp' });
+});
+
+const shipped = (...names: string[]) => ({
+  windows: SHIPPED.windows.filter(({ name }: { name: string }) => names.includes(name)),
+});
+
+test('a flood keeps its source when its strongest reason counts few of its packets', async () => {
+  const told = await toldOf(shipped('udp_flood_sustained', 'amplification_sustained'), (scene) => {
+    for (let k = 0; k < 4_000; k += 1) {
+      const [from, fromPort] = [k % 500 === 0 ? BYSTANDER : PEER, k % 6 === 0 ? 123 : 4_000];
+      const ends = { from, fromPort, to: HOST, toPort: 9_000 };
+      scene.packets.push({ ...ends, timeUs: scene.beganUs + 500 * k, protocol: UDP, payload: 440 });
+    }
+  });
+  expect(new Set(told.map(({ payload }) => payload.src_ip))).toEqual(new Set(['93.1.2.3']));
+});
+
+test('a DNS flood keeps its target when its source also uploads to that server', async () => {
+  const told = await toldOf(shipped('dns_flood'), (scene) => {
+    const ends = { client: PEER, server: HOST, atUs: scene.beganUs, tripUs: 200 };
+    const line = talk(scene, { ...ends, port: 443 });
+    line.open();
+    for (let k = 0; k < 1_600; k += 1) {
+      line.say('client', 7_000);
+      const server = k % 100 === 0 ? BYSTANDER : HOST;
+      lookUp(scene, { ...ends, server, port: 53, atUs: line.nowUs() }, 'example.net', TYPE.a, 16);
+    }
+  });
+  expect(told[0]?.payload).toMatchObject({ dst_ip: '10.0.0.5', protocol: 'udp' });
 });
