@@ -89,6 +89,8 @@ const lateOf = (port: IoPort<Self>) => {
     },
     /** Whether claims wait and nothing is writing them at the moment. */
     waits: (): boolean => late.length > 0 && !telling,
+    /** Whether a waiting claim has not expired. Without one, catching up writes nothing, and so does not show that Redis works. */
+    hasValid: (): boolean => late.some(({ untilMs }) => untilMs > port.now()),
     /** Resolves to the number of claims that were waiting. */
     tell: async (set: (claims: NonceClaim[]) => Promise<unknown>): Promise<number> => {
       const told = late.length;
@@ -123,7 +125,7 @@ export const openSharedNonces = async (
     // A Redis that is loading, full or read-only keeps the connection, so nothing tells us when it accepts writes again.
     retry ??= setTimeout(() => {
       retry = undefined;
-      if (link.isUp() && late.waits()) catchUp().catch(failed);
+      if (link.isUp() && late.waits() && late.hasValid()) catchUp().catch(failed);
     }, RETRY_MS).unref();
   };
   const catchUp = async (): Promise<void> => {

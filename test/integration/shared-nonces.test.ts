@@ -1,4 +1,13 @@
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+} from 'vitest';
 import { config } from '#actors/ingest/config.ts';
 import { openSharedNonces, type SharedNonces } from '#actors/ingest/shared-nonces.ts';
 import type { NonceClaim, Self } from '#actors/ingest/state.ts';
@@ -104,6 +113,18 @@ describe.skipIf(!hasRedis)(`nonces in Redis ${NEEDS_REDIS}`, () => {
     await expect.poll(() => a.counters.shared_nonces_failures).toBeGreaterThan(1);
     await server.send('CONFIG', 'SET', 'maxmemory', '0');
     await expect.poll(() => server.send('EXISTS', 'nonce:v1:p/1')).toBe(1);
+  });
+
+  test('a Redis that is still full is not said to be back when the refused nonces expire', async () => {
+    const a = await processOf('v1');
+    await server.send('CONFIG', 'SET', 'maxmemory', '1');
+    onTestFinished(async () => void (await server.send('CONFIG', 'SET', 'maxmemory', '0')));
+    await a.claim([claimOf('p/1', 1, 1)]);
+    // The retry of a second process, which is due later, shows that the first one's time has passed.
+    const b = await processOf('v2');
+    await b.claim([claimOf('p/1', 1, 900_000)]);
+    await expect.poll(() => b.counters.shared_nonces_failures).toBeGreaterThan(1);
+    expect(a.said.at(-1)).toContain('nonces are not shared');
   });
 
   test('a connection that has gone silent is waited for once, and then replaced', async () => {
