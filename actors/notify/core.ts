@@ -23,7 +23,7 @@ import { watchQuorum } from './committee.ts';
 import type { NotifyConfig } from './config.ts';
 import { hear } from './hear.ts';
 import { tellDue } from './matters.ts';
-import { forgetClosed, newLine, pump, sent } from './outbox.ts';
+import { forgetClosed, forgetRemoved, newLine, pump, sent } from './outbox.ts';
 import {
   type Commands,
   type Fx,
@@ -71,6 +71,7 @@ const opened = (
   Object.assign(state, kept.times.get('last'));
   state.openedMs = steady(state, clockMs);
   forgetClosed(state, fx);
+  forgetRemoved(state);
   state.seq = Math.max(0, ...[...kept.queue.keys()].map(Number));
   state.durableSeq = state.seq;
   for (const topic of HEARD) {

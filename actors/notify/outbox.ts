@@ -31,11 +31,25 @@ const countDropped = (state: State, { channel, notice }: Queued, fx: Fx): void =
   fx.emit('dropped', 1);
 };
 
-/** If the queue is full, drops the oldest of the least severe messages, but never the one that is being sent. */
+const giveUp = (state: State, key: string, to: readonly string[], detail: string, fx: Fx): void => {
+  const { channel, notice } = state.kept.queue.get(key)!;
+  drop(state, 'queue', key);
+  fx.log('error', 'a message is given up for the receivers that still lack it', {
+    ...{ channel, text: notice.text, to: to.join(', '), detail },
+  });
+};
+
+/**
+ * If the queue is full, drops a message that some recipients already have, or else the oldest of the least severe. It never drops the
+ * one that is being sent.
+ */
 const makeRoom = (state: State, channel: Channel, fx: Fx): void => {
   const waiting = waitingFor(state, channel);
   if (waiting.length <= state.config.queueMax) return;
   const others = waiting.filter(([key]) => key !== state.lines[channel].sending);
+  for (const [key, { deferral }] of others) {
+    if (deferral !== undefined) return giveUp(state, key, deferral.to, 'the queue is full', fx);
+  }
   const [key, queued] = others.reduce((least, one) =>
     one[1].notice.severity < least[1].notice.severity ? one : least,
   );
@@ -53,6 +67,17 @@ export const forgetClosed = (state: State, fx: Fx): void => {
     if (waiting.length === 0) continue;
     const text = 'messages are discarded, because their channel is no longer configured';
     fx.log('warn', text, { channel, messages: waiting.length });
+  }
+};
+
+/** An address that is no longer configured must get no more mail. The mail library may have changed the case of its domain. */
+export const forgetRemoved = (state: State): void => {
+  const configured = state.config.email?.to.map((address) => address.toLowerCase()) ?? [];
+  for (const [key, queued] of waitingFor(state, 'email')) {
+    if (queued.deferral === undefined) continue;
+    const to = queued.deferral.to.filter((address) => configured.includes(address.toLowerCase()));
+    if (to.length === 0) drop(state, 'queue', key);
+    else keep(state, 'queue', key, { ...queued, deferral: { ...queued.deferral, to } });
   }
 };
 
@@ -138,10 +163,7 @@ const defer = (state: State, { key, detail }: Sent, to: readonly string[], fx: F
     const dueMs = state.latestMs + DEFERRAL_FIRST_MS * 2 ** (attempts - 1);
     return keep(state, 'queue', key, { ...queued, deferral: { to, attempts, dueMs } });
   }
-  drop(state, 'queue', key);
-  fx.log('error', 'a message is given up for the receivers that still lack it', {
-    ...{ channel: queued.channel, text: queued.notice.text, to: to.join(', '), detail },
-  });
+  giveUp(state, key, to, detail, fx);
 };
 
 export const sent = (state: State, result: Sent, fx: Fx, atMs: number): void => {
@@ -165,8 +187,8 @@ export const sent = (state: State, result: Sent, fx: Fx, atMs: number): void => 
     case 'failed':
       fx.emit('failures', 1);
       // One full mailbox must not hold up the mail of everybody else.
-      if (deferral !== undefined) {
-        defer(state, result, deferral.to, fx);
+      if (deferred.length > 0) {
+        defer(state, result, deferred, fx);
         break;
       }
       if (detail !== line.fault) {

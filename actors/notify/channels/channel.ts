@@ -9,7 +9,7 @@ export type Attempt = {
   readonly detail: string;
   /** The pause that the receiver asks for, if it does. */
   readonly retryAfterMs?: number;
-  /** With `partial`, the recipients that the server has refused temporarily. */
+  /** The recipients to try again later, without holding up other messages. */
   readonly deferred?: readonly string[];
 };
 

@@ -84,16 +84,24 @@ const serverOf = (settings: EmailSettings) => {
  */
 const REFUSED = 'EMESSAGE';
 
-const failed = (fault: unknown, timeoutMs: number): Attempt => {
+/** A refusal of these commands may be due to one mailbox. Any other failure concerns all mail. */
+const MAILBOX_COMMANDS = ['RCPT TO', 'DATA'];
+
+const failed = (fault: unknown, timeoutMs: number, only?: readonly string[]): Attempt => {
   const {
     code = '',
+    command = '',
     responseCode = 0,
     message,
   } = fault as Error & {
     readonly code?: string;
+    readonly command?: string;
     readonly responseCode?: number;
   };
   if (responseCode === 0) return failure(fault, timeoutMs);
+  if (only !== undefined && MAILBOX_COMMANDS.includes(command)) {
+    return { outcome: 'failed', detail: plain(message), deferred: only };
+  }
   const isRefused = code === REFUSED && responseCode >= 500;
   return { outcome: isRefused ? 'refused' : 'failed', detail: plain(message) };
 };
@@ -153,7 +161,7 @@ export const email =
         .flatMap(({ recipient }) => recipient ?? []);
       return { outcome: 'partial', detail, deferred };
     } catch (fault) {
-      return failed(fault, timeoutMs);
+      return failed(fault, timeoutMs, only);
     } finally {
       clearTimeout(timer);
     }

@@ -7,8 +7,8 @@ const email = { host: 'smtp.example', from: 'mesh@example.org', to: ['a@x.org', 
 const SETTINGS = { webhook: undefined, email };
 const deferred = ['b@x.org'];
 
-const greylisted = () => {
-  const node = notifier(SETTINGS);
+const greylisted = (settings = {}) => {
+  const node = notifier({ ...SETTINGS, ...settings });
   node.world.isUp = false;
   node.commit(detection(6));
   node.pass(10_000);
@@ -38,8 +38,43 @@ test('a recipient that stays deferred holds up no other mail, and is given up in
     arrive();
     pass(minutes * MINUTE_MS);
     expect(sending).toMatchObject([{ only: deferred }]);
-    arrive({ outcome: 'failed' });
+    arrive({ outcome: 'failed', deferred });
   }
   pass(10_000);
   expect([sending, disk.queue.size]).toEqual([[], 0]);
+});
+
+test('a server that is down uses up no attempts', () => {
+  const { pass, sending, arrive, state } = greylisted();
+  for (let failures = 0; failures < 6; failures += 1) {
+    pass(5 * MINUTE_MS + 1_000);
+    expect(sending).toMatchObject([{ only: deferred }]);
+    arrive({ outcome: 'failed', detail: 'ECONNREFUSED' });
+  }
+  expect(state.lines.email.fault).toBe('ECONNREFUSED');
+});
+
+test.each([
+  [['a@x.org'], []],
+  [['a@x.org', 'b@X.org'], [deferred]],
+])('after a restart with the recipients %j, the mail goes to %j', (to, expected) => {
+  const first = greylisted();
+  first.pass(1_000);
+  const settings = { ...SETTINGS, email: { ...email, to } };
+  const { world, pass, sending, disk } = notifier(settings, first.disk, MINUTE_MS);
+  world.isUp = false;
+  pass(5 * MINUTE_MS);
+  expect(sending.map(({ only }) => only)).toEqual(expected);
+  expect(disk.queue.size).toBe(expected.length);
+});
+
+test('deferred mails in a full queue push out no mail that nobody has', () => {
+  const { commit, pass, sending, arrive } = greylisted({ queueMax: 10, perMinuteMax: 100 });
+  for (let k = 1; k <= 12; k += 1) {
+    const severity = k < 11 ? 7 : 6;
+    commit(detection(severity, { source: `198.51.100.${k}` }));
+    pass(10_000);
+    expect(sending).toMatchObject([{ notice: { kind: 'incident', severity } }]);
+    arrive({ outcome: 'partial', deferred });
+  }
 });

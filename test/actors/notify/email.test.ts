@@ -267,6 +267,8 @@ test('a greylisted address is named for a retry, which reaches only that address
   const to = ['ops@example.org', ...replies.keys()];
   const { deferred } = await send(port, { to });
   expect(deferred).toEqual(['new@example.org']);
+  expect(await send(port, { to }, deferred)).toMatchObject({ outcome: 'failed', deferred });
+  expect(await send(port, { to: deferred })).not.toHaveProperty('deferred');
   replies.clear();
   expect(await send(port, { to }, deferred)).toMatchObject({ outcome: 'delivered' });
   expect(mails.map((one) => one.to)).toEqual([['ops@example.org'], ['new@example.org']]);
