@@ -1,7 +1,7 @@
 /** The entry point that the launcher starts. It runs one command and exits with that command's code. */
 import { inSources } from './bundle/stacks.ts';
 import { keepCompiled } from './cli/compiled.ts';
-import { avoidExitDeadlock } from './cli/exit-deadlock.ts';
+import { avoidExitDeadlock } from './exit-deadlock.ts';
 import { findOwnModules } from './own-modules.ts';
 
 const launched = process.env.PINNED_NODE !== undefined;

@@ -9,6 +9,7 @@ import { kafkaOptions } from './durable/kafka-options.ts';
 import type { KafkaOptions } from './durable/keeping.ts';
 import { withMailboxes } from './durable/lines.ts';
 import type { RuntimeEvent } from './events.ts';
+import { avoidExitDeadlock } from './exit-deadlock.ts';
 import type { NodesOptions } from './remote/nodes.ts';
 import type { ShutdownPhase, SystemSpec } from './spec.ts';
 import { type System, startSystem as startSpec } from './system.ts';
@@ -152,6 +153,7 @@ export const startSystem = async (
 ): Promise<System> => {
   const alone = specOf(options);
   checkNotImporting(alone.root, importing);
+  avoidExitDeadlock();
   if (alone.controlSocket) await checkSocketFree(alone.node.dataDir);
   // The networking code is loaded only for a system that has other nodes.
   if (options.nodes === undefined) checkAlone(alone.root);

@@ -10,7 +10,8 @@ const dataDir = mkdtempSync(path.join(tmpdir(), 'unwatched-'));
 afterAll(() => rmSync(dataDir, { recursive: true, force: true }));
 
 const program = path.join(ROOT, 'test/runtime/fixtures/alone.ts');
-const run = (how: string) => launch(NODE, [program, how, dataDir]).done;
+const run = (how: string, ...flags: string[]) =>
+  launch(NODE, [...flags, program, how, dataDir]).done;
 
 test('a crash is printed with its place, and the process ends with code 1', async () => {
   const { code, stderr } = await run('throw');
@@ -21,10 +22,12 @@ test('a crash is printed with its place, and the process ends with code 1', asyn
   expect(stderr).toContain('the system gives up: too many restarts');
 });
 
-test('an actor that calls process.exit is reported with the code that it gave', async () => {
-  const { code, stderr } = await run('exit');
+test('an actor that calls process.exit is reported with its code, and garbage is collected at the exit', async () => {
+  const { code, stdout, stderr } = await run('exit', '--trace-gc');
   expect(code).toBe(1);
   expect(stderr).toContain('the thread ended itself with process.exit(3)');
+  // This prevents a deadlock of Node. V8 gives the reason `testing` for a collection that a program has asked for.
+  expect(stdout.trimEnd().split('\n').at(-1)).toMatch(/Mark-Compact .* testing/);
 });
 
 test('an address that is missing in `sends` is named, and a system that ends in order has code 0', async () => {

@@ -4,6 +4,7 @@
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { isMainThread } from 'node:worker_threads';
 
 const collectGarbage = (): void => {
   setFlagsFromString('--expose-gc');
@@ -13,7 +14,8 @@ const collectGarbage = (): void => {
   collect();
 };
 
-/** A collection just before the exit leaves the compilers room to finish. */
+/** A collection just before the exit leaves the compilers room to finish. Further calls add nothing. */
 export const avoidExitDeadlock = (): void => {
+  if (!isMainThread || process.listeners('exit').includes(collectGarbage)) return;
   process.once('exit', collectGarbage);
 };
