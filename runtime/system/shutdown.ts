@@ -30,6 +30,7 @@ export const hurried = (phases: readonly ShutdownPhase[]): ShutdownTimes => {
   const short = phases.map((one) => ({ ...one, deadlineMs: one.deadlineMs * share }));
   return { phases: short, stopMs: HURRY_STOP_MS };
 };
+/** How long a busy thread may take to begin a drain before that counts against the drain's time. */
 const ASK_DRAIN_MS = 1000;
 /** How long a thread with no running actors may take to end. */
 const THREAD_END_MS = 5000;
@@ -66,12 +67,14 @@ export const drainOne = async (
   const { index, path } = member.place;
   try {
     const [asked, what] = [thread.control.drain(index), `${path}: drain`];
-    // If no other actor waits behind this one, a long step may use the actor's whole time limit.
-    const drains = Number.isFinite(mayMs)
-      ? withDeadline(asked, Math.min(ASK_DRAIN_MS, leftMs), what)
+    const [isShutdown, askedMs] = [Number.isFinite(mayMs), performance.now()];
+    // A step in progress may use half of the actor's time in a shutdown, and all of it when only this actor is stopped.
+    const drains = isShutdown
+      ? withDeadline(asked, Math.max(Math.min(ASK_DRAIN_MS, leftMs), leftMs / 2), what)
       : whileAlive(thread, asked, what, leftMs);
     if (!(await drains)) return true;
-    await whileAlive(thread, end, what, leftMs);
+    const usedMs = isShutdown ? Math.max(0, performance.now() - askedMs - ASK_DRAIN_MS) : 0;
+    await whileAlive(thread, end, what, leftMs - usedMs);
     if (hasCrashed(member)) return false;
     member.state = 'stopped';
     return true;
