@@ -118,6 +118,7 @@ export class Children {
     const known = this.population.members.find((m) => isAtOrBelow(path, m.place.path));
     if (known === undefined) return; // it has ended already
     const { origin } = known.place;
+    if (origin === path) return; // It has ended during the shutdown, which leaves it in the tree.
     throw new RangeError(
       origin !== undefined && isAtOrBelow(origin, path)
         ? `${path} was started with ${origin}, and ends with that`

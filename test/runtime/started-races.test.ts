@@ -136,6 +136,15 @@ test('a child that crashes in its drain is stopped at once, and is not restarted
   expect((await system.stop()).late).toEqual(['ada']);
 });
 
+test('a child can be stopped again during a shutdown and after it', async () => {
+  await start('ada');
+  const stopping = system.stop();
+  await system.stop(to('ada'));
+  await system.stop(to('ada'));
+  await stopping;
+  await expect(system.stop(to('ada'))).resolves.toBeUndefined();
+});
+
 test('what was started in a group that was started ends with it, and the group with the last one in it', async () => {
   await startGroup('tenant');
   await start('inner', { under: 'tenant' });
