@@ -3,6 +3,7 @@
  * and when the system gives up, the process ends with a failing exit code. Otherwise a program whose actors all fail would look
  * like one that has done its work.
  */
+import { Console } from 'node:console';
 import { type RuntimeEvent, whyEscalated } from './events.ts';
 import { shownError } from './flight/report.ts';
 import { type Lines, openLines } from './lines.ts';
@@ -43,7 +44,10 @@ export type Reporter = {
 export const openReporter = (lines: Lines = openLines(2)): Reporter => ({
   watch: (event) => {
     const text = problemText(event);
-    if (text !== undefined) lines.write(`${text}\n`);
+    if (text === undefined) return;
+    // In cluster mode, pm2 collects a program's log by replacing `write`. A console ignores the stream's errors, as `lines` does.
+    if (Object.hasOwn(process.stderr, 'write')) new Console(process.stderr).log(text);
+    else lines.write(`${text}\n`);
   },
   started: (system) => {
     void system.whenStopped.then(({ reason }) => {

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterAll, expect, test } from 'vitest';
-import { problemText } from '#runtime/unwatched.ts';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { openReporter, problemText } from '#runtime/unwatched.ts';
 import { launch, NODE, ROOT } from '#test/kit/node/processes.ts';
 
 const dataDir = mkdtempSync(path.join(tmpdir(), 'unwatched-'));
@@ -34,6 +34,14 @@ test('an address that is missing in `sends` is named, and a system that ends in 
   const { code, stderr } = await run('tell');
   expect(code).toBe(0);
   expect(stderr.match(/echo exists, but is missing in the `sends` of this actor/g)).toHaveLength(1);
+});
+
+test('problems go through a `write` of standard error that a process manager has replaced', () => {
+  const reporter = openReporter();
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  reporter.watch({ kind: 'log', path: 'a', level: 'warn', text: '9%d', fields: {}, atMs: 0 });
+  expect(write.mock.calls.map(([text]) => text)).toEqual(['a warn: 9%d\n']);
 });
 
 test('what is no problem is not printed', () => {
