@@ -87,7 +87,8 @@ const opened = (
   const { parameters } = genesis;
   state.registry = newRegistry(message.entries);
   for (const entry of message.entries) restartIdleTime(entry);
-  archiveEnded(state, fx, atMs);
+  // What has to be saved waits for the first tick. On a full disk, a write would end the agent before it has restored its firewall.
+  archive(state.registry, atMs, Number.POSITIVE_INFINITY);
   state.admissions = newHistory(message.admitted, atMs);
   state.signer = { pair, instance: config.instance, crypto };
   state.host = message.host;

@@ -163,12 +163,12 @@ export const expired = (registry: Registry, atMs: number): readonly Entry[] =>
     (entry) => entry.status === 'applied' && entry.expiresMs <= atMs,
   );
 
+const hasLapsed = ({ status, expiresMs, endedAtMs }: Entry, atMs: number): boolean =>
+  (status === 'failed' || status === 'held') && expiresMs <= atMs && endedAtMs < expiresMs;
+
 /** Policies whose time has run out while they were failed or held, and whose end is not recorded yet. They keep their status. */
 export const lapsed = (registry: Registry, atMs: number): readonly Entry[] =>
-  [...registry.entries.values()].filter(
-    ({ status, expiresMs, endedAtMs }) =>
-      (status === 'failed' || status === 'held') && expiresMs <= atMs && endedAtMs < expiresMs,
-  );
+  [...registry.entries.values()].filter((entry) => hasLapsed(entry, atMs));
 
 /** The last policy with this id. The history counts only if the clock was set back to before that policy's end. */
 export const knownOf = (registry: Registry, id: string, atMs: number): Entry | undefined => {
@@ -180,16 +180,22 @@ export const knownOf = (registry: Registry, id: string, atMs: number): Entry | u
  * Moves policies to the history once they cannot come back, because any proof of them would be refused as expired. Returns the ids
  * for which the history has no room, and which the store must delete.
  */
-export const archive = ({ entries, history }: Registry, atMs: number): readonly string[] => {
+export const archive = (
+  { entries, history }: Registry,
+  atMs: number,
+  historyMax = HISTORY_MAX,
+): readonly string[] => {
   const ended = [...entries.values()]
-    .filter((entry) => !inForce(entry) && entry.expiresMs <= atMs - MINUTE_MS)
+    .filter(
+      (entry) => !inForce(entry) && entry.expiresMs <= atMs - MINUTE_MS && !hasLapsed(entry, atMs),
+    )
     .sort((a, b) => a.expiresMs - b.expiresMs);
   for (const entry of ended) {
     entries.delete(entry.id);
     history.delete(entry.id);
     history.set(entry.id, entry);
   }
-  const excess = Math.max(0, history.size - HISTORY_MAX);
+  const excess = Math.max(0, history.size - historyMax);
   const oldest = history.keys().take(excess).toArray();
   for (const id of oldest) history.delete(id);
   // A new policy that uses an id again has taken over its row in the store.

@@ -1,12 +1,20 @@
 import { expect, test } from 'vitest';
+import { config } from '#actors/enforcer/config.ts';
+import { type Commands, createCore, type Self } from '#actors/enforcer/core.ts';
+import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
 import {
   archive,
   type Entry,
   HISTORY_MAX,
   newRegistry,
 } from '#actors/enforcer/policies/registry.ts';
+import { crypto } from '#native/crypto.ts';
+import { genesisCommittee } from '#proto/genesis.ts';
+import { recorder } from '#runtime/recorder.ts';
+import { keys } from '#test/kit/chain/chain-genesis.ts';
+import { ruleOf } from '#test/kit/chain/messages.ts';
 import { agentHome, viewsOf } from '../agents.ts';
-import { committedPolicy, updateOf } from '../policies.ts';
+import { committedPolicy, genesis, updateOf } from '../policies.ts';
 
 const policy = committedPolicy();
 const home = agentHome(policy.state.committedMs + 100);
@@ -37,3 +45,29 @@ test('a full history drops what ended first, but not the stored row of a new pol
   expect(archive(registry, DAY_MS)).toEqual(['p2']);
   expect(registry.history.size).toBe(HISTORY_MAX);
 });
+
+test.each([
+  ['a failed policy has ended', 1, 'failed', { entries: [{ id: 'p0' }], forgotten: [] }],
+  ['its history is too long', HISTORY_MAX + 1, 'expired', { entries: [], forgotten: ['p0'] }],
+])(
+  'an agent restores its firewall before it saves that %s, because its disk may be full',
+  (_, length, status, saved) => {
+    const core = createCore(crypto);
+    const state = core.init(config.parse({}));
+    const fx = recorder<Self, Commands>();
+    const commands = (message: Self) => {
+      core.step(state, message, fx, home.nowMs);
+      return fx.take().filter(({ effect }) => effect === 'io');
+    };
+    const entries = Array.from(
+      { length },
+      (_, k) =>
+        ({ id: `p${k}`, rule: ruleOf({}), status, expiresMs: k + 1, endedAtMs: 0 }) as Entry,
+    );
+    const chain = { genesis, committee: genesisCommittee(genesis, crypto) };
+    const disk = { entries, acks: [], admitted: [], positions: [0], sinceMs: 0 };
+    const opened = { pair: keys.enforcer, host: NO_HOST, ...chain, ...disk };
+    expect(commands({ kind: 'opened', ...opened })).toMatchObject([{ command: 'restore' }]);
+    expect(commands({ kind: 'tick' })[0]).toMatchObject({ command: 'save', argument: saved });
+  },
+);
