@@ -230,7 +230,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       surveyed(state, message.host, fx, atMs);
       return judgeHeldForHost(state, fx, atMs);
     case 'list':
-      return listed(state, message, fx);
+      return listed(state, message, fx, atMs);
     case 'summary':
       return summary(state, message, fx, atMs);
     default:

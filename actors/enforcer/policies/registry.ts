@@ -163,8 +163,10 @@ export const expired = (registry: Registry, atMs: number): readonly Entry[] =>
     (entry) => entry.status === 'applied' && entry.expiresMs <= atMs,
   );
 
-const hasLapsed = ({ status, expiresMs, endedAtMs }: Entry, atMs: number): boolean =>
-  (status === 'failed' || status === 'held') && expiresMs <= atMs && endedAtMs < expiresMs;
+const isWaiting = ({ status }: Entry): boolean => status === 'failed' || status === 'held';
+
+const hasLapsed = (entry: Entry, atMs: number): boolean =>
+  isWaiting(entry) && entry.expiresMs <= atMs && entry.endedAtMs < entry.expiresMs;
 
 /** Policies whose time has run out while they were failed or held, and whose end is not recorded yet. They keep their status. */
 export const lapsed = (registry: Registry, atMs: number): readonly Entry[] =>
@@ -200,6 +202,12 @@ export const archive = (
   for (const id of oldest) history.delete(id);
   // A new policy that uses an id again has taken over its row in the store.
   return oldest.filter((id) => !entries.has(id));
+};
+
+/** Once the clock is set back, a failed or held policy that has ended would seem to wait for a retry or an approval. */
+export const statusAt = (entry: Entry, atMs: number): EntryStatus => {
+  const seemsOpen = isWaiting(entry) && entry.expiresMs > atMs;
+  return seemsOpen && !hasTimeLeft(entry, atMs) ? 'expired' : entry.status;
 };
 
 export const viewOf = (entry: Entry): PolicyView => {

@@ -32,6 +32,11 @@ test('a removed policy has no time left', async () => {
   expect(out).toMatch(/^removed .* 0 s left$/m);
 });
 
+test('a policy that ended before the clock was set back is not listed as held', async () => {
+  const ended = entry('ended', { status: 'held', endedAtMs: Date.now() + 7_200_000 });
+  expect(await listed([ended], '--all')).toMatch(/^ended {2}expired /);
+});
+
 test('a policy for some ports does not look like one for the whole address', async () => {
   const ips = ['203.0.113.9'];
   const ports = [22, { from: 8000, to: 8080 }];

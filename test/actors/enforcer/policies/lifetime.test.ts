@@ -45,7 +45,7 @@ test.each([
     await home.end();
     const restarted = await home.begin();
     expect(restarted.acks()).toEqual([]);
-    expect(await viewsOf(restarted)).toMatchObject([{ status: 'failed' }]);
+    expect(await viewsOf(restarted)).toMatchObject([{ status: 'expired' }]);
   },
 );
 
@@ -58,7 +58,10 @@ test('a policy that has ended while it was held does not wait for approval again
   expect(agent.facts.get('unenforced')).toMatch(/^held/);
   home.nowMs = added.state.expiresMs;
   await agent.tell({ kind: 'tick' });
+  expect(await viewsOf(agent)).toMatchObject([{ status: 'held' }]);
   await home.end();
   home.nowMs = startMs;
-  expect((await home.begin()).facts.get('unenforced')).toBe('');
+  const restarted = await home.begin();
+  expect(restarted.facts.get('unenforced')).toBe('');
+  expect(await viewsOf(restarted)).toMatchObject([{ status: 'expired' }]);
 });
