@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { StatementSync } from 'node:sqlite';
 import {
@@ -11,6 +11,7 @@ import {
   SQLITE_READONLY,
   sqliteCode,
 } from './disk.ts';
+import { codeOf } from './disk-refusal.ts';
 import { DatabaseSync } from './sqlite.ts';
 
 /** The value of a column. Reading an integer beyond 2^53 as a number throws. */
@@ -138,15 +139,28 @@ const unwritable = (path: string): StoreError => {
   return new StoreError('read-only', path, `it may not be written to; ${remedy}`);
 };
 
-/** Distinguishes a full or read-only disk and a missing write permission from a damaged file. */
+/** The file is not opened, because closing a second descriptor of an SQLite file releases the locks of the first. */
+const isDenied = (file: string): boolean => {
+  try {
+    accessSync(file, constants.R_OK);
+    return false;
+  } catch (fault) {
+    return codeOf(fault as Error) === 'EACCES';
+  }
+};
+
+/** Distinguishes a full or read-only disk and a missing permission from a damaged file. */
 export const openingFault = (cause: unknown, path: string, otherwise: StoreErrorCode): Error => {
   const fault = diskFault(cause, path);
   if (fault instanceof DiskRefusal || fault instanceof StoreError) return fault;
   // Other failures, such as a lock, may pass, so they must not lead anybody to give the file up.
   if (isBadPage(fault) || sqliteCode(fault) === SQLITE_NOTADB)
     return damaged(path, reasonOf(fault));
-  if (!isReadOnly(fault, path)) return new StoreError(otherwise, path, reasonOf(fault));
-  return unwritable(path);
+  if (isReadOnly(fault, path)) return unwritable(path);
+  const denied = [path, `${path}-wal`, `${path}-shm`].find(isDenied);
+  if (denied === undefined) return new StoreError(otherwise, path, reasonOf(fault));
+  const remedy = "run this as the node's user, and make that user the owner of the file";
+  return new StoreError('unreadable', path, `this user may not read ${denied}; ${remedy}`);
 };
 
 /** Returns the integrity checks to run. Tables that do not exist yet are skipped. */

@@ -1,9 +1,10 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { DatabaseSync, loadSqlite } from '#native/sqlite.ts';
-import { openStore, StoreError } from '#native/store.ts';
+import { openingFault, openStore, StoreError } from '#native/store.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'cybermesh-store-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -171,4 +172,22 @@ test('a write to a file that opens only for reading, as one that root has restor
   const said = `store ${path}: it may not be written to; let this user write to ${folder} and the files in it`;
   expect(insert).toThrow(said);
   expect(() => store.transaction(insert)).toThrow(said);
+});
+
+test.each(['', '-wal', '-shm'])('a file a.db%s that this user may not open is named', (suffix) => {
+  const path = join(folder, 'a.db');
+  // Root may open any file.
+  vi.spyOn(fs, 'accessSync').mockImplementation((file) => {
+    if (file === path + suffix) throw Object.assign(new Error('denied'), { code: 'EACCES' });
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
+  const cause = Object.assign(new Error('unable to open database file'), { errcode: 14 });
+  expect(openingFault(cause, path, 'damaged')).toMatchObject({
+    code: 'unreadable',
+    message: expect.stringContaining(`may not read ${path}${suffix}; run this as the node's user`),
+  });
 });
