@@ -141,6 +141,11 @@ export const duesOf = (
   return { dues, untilMs: isCut ? last - 1 + ttlMs : toMs };
 };
 
+const damaged = (what: string): Error =>
+  new Error(
+    `the chain store is damaged: ${what}; get the chain from the others (docs/recovery.md#a-stored-chain-was-altered)`,
+  );
+
 /** Loads what a restart needs. Returns null for a chain without blocks, whose state follows from the genesis. */
 export const storedOf = (
   store: Store,
@@ -152,16 +157,16 @@ export const storedOf = (
   const newest = sql.newest.get();
   if (newest === undefined) return null;
   const header = decodeHeader(newest.header);
-  if (!header.ok) throw new Error(`the chain store is damaged: header ${header.error}`);
+  if (!header.ok) throw damaged(`header ${header.error}`);
   if (blockHash(header.value, crypto) !== newest.hash) {
-    throw new Error('the chain store is damaged: the newest header has another hash');
+    throw damaged('the newest header has another hash');
   }
   const { height, timeMs } = header.value;
   const nonces = sql.keys.all('nonces/', endOf('nonces'));
   const { dues, untilMs } = duesOf(sql, 0, timeMs, parameters.anomalyTtlMs);
   const tree = treeOf(store, sql);
   const loss = lossOf(tree, sql.count.get()?.n ?? 0);
-  if (loss !== undefined) throw new Error(`the chain store is damaged: ${loss}`);
+  if (loss !== undefined) throw damaged(loss);
   return {
     tree,
     values: valuesOf(sql, tree),

@@ -86,7 +86,9 @@ test.for(['totals', 'policies/*', 'anomalies/*', 'nonces/*'])(
       `DELETE FROM state WHERE key = (SELECT min(key) FROM state WHERE key GLOB '${keys}')`,
     );
     expect.soft(check(lost)).toContain('the state has lost 1 of');
-    await expect(executorHost(lost, genesis)).rejects.toThrow('the state has lost 1 of');
+    await expect(executorHost(lost, genesis)).rejects.toThrow(
+      /the state has lost 1 of.*docs\/recovery\.md/,
+    );
   },
 );
 
