@@ -30,8 +30,10 @@ export const hurried = (phases: readonly ShutdownPhase[]): ShutdownTimes => {
   const short = phases.map((one) => ({ ...one, deadlineMs: one.deadlineMs * share }));
   return { phases: short, stopMs: HURRY_STOP_MS };
 };
-/** How long a busy thread may take to begin a drain before that counts against the drain's time. */
+/** How long a busy thread has to begin a drain. A longer wait counts against the drain's time. */
 const ASK_DRAIN_MS = 1000;
+/** The part of `shutdownMs` that a step in progress may take. With the default, that is ASK_DRAIN_MS. */
+const STEP_PART = 0.2;
 /** How long a thread with no running actors may take to end. */
 const THREAD_END_MS = 5000;
 
@@ -53,12 +55,16 @@ const budgetOf = (member: Member): number =>
 
 const hasCrashed = (member: Member): boolean => member.state === 'failed';
 
-/** Drains one actor. Resolves to false if it has crashed or has not finished in time. */
+/**
+ * Drains one actor. Resolves to false if it has crashed or has not finished in time. In a shutdown, `stepMs` lengthens the wait for a
+ * step in progress, up to half of the actor's time.
+ */
 export const drainOne = async (
   population: Population,
   member: Member,
   mayMs: number,
   ended: (member: Member) => Promise<void>,
+  stepMs = 0,
 ): Promise<boolean> => {
   const thread = population.thread(member);
   const leftMs = Math.min(budgetOf(member), mayMs);
@@ -68,12 +74,14 @@ export const drainOne = async (
   try {
     const [asked, what] = [thread.control.drain(index), `${path}: drain`];
     const [isShutdown, askedMs] = [Number.isFinite(mayMs), performance.now()];
-    // A step in progress may use half of the actor's time in a shutdown, and all of it when only this actor is stopped.
+    const askMs = Math.max(Math.min(ASK_DRAIN_MS, leftMs), Math.min(stepMs, leftMs / 2));
+    // When only this actor is stopped, a long step may use its whole time limit.
     const drains = isShutdown
-      ? withDeadline(asked, Math.max(Math.min(ASK_DRAIN_MS, leftMs), leftMs / 2), what)
+      ? withDeadline(asked, askMs, what)
       : whileAlive(thread, asked, what, leftMs);
     if (!(await drains)) return true;
-    const usedMs = isShutdown ? Math.max(0, performance.now() - askedMs - ASK_DRAIN_MS) : 0;
+    const waitedMs = performance.now() - askedMs;
+    const usedMs = isShutdown && waitedMs > ASK_DRAIN_MS ? waitedMs : 0;
     await whileAlive(thread, end, what, leftMs - usedMs);
     if (hasCrashed(member)) return false;
     member.state = 'stopped';
@@ -114,7 +122,9 @@ const drainPhase = async (
     // Half of the actor's time is for reading tells, and half for draining. Tells left unread become dead letters.
     const readMs = Math.min(budgetOf(member), mayMs()) / 2;
     if (told !== undefined) await withDeadline(told, readMs, member.place.path).catch(() => {});
-    const inTime = await drainOne(population, member, mayMs(), on.ended);
+    // A long step looks like an endless loop, and waiting for several of those would use up the time of the healthy actors.
+    const stepMs = course.late.size === 0 ? budgetOf(member) * STEP_PART : 0;
+    const inTime = await drainOne(population, member, mayMs(), on.ended, stepMs);
     if (course.stoppedBefore.has(member)) continue;
     if (member.state === 'stopped' && inTime) course.order.push(member.place.path);
     if (!inTime && budgetOf(member) > 0) course.late.add(member.place.path);

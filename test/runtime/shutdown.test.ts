@@ -1,36 +1,71 @@
 /** How a shutdown divides its time among the actors. */
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Member } from '#runtime/system/member.ts';
 import type { Population } from '#runtime/system/population.ts';
 import { STOP_MS, shutDown } from '#runtime/system/shutdown.ts';
 
+type Busy = { path: string; stepMs: number; drainMs: number; shutdownMs: number; phase?: string };
+
+/** Shuts down actors that begin their drain when their step ends. The phase `sinks` has one second of its own. */
+const shutDownBusy = async (flowsMs: number, actors: readonly Busy[]) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const after = (ms: number) => new Promise((done) => setTimeout(done, ms, true));
+  const members = actors.map((spec, index) => ({
+    place: { path: spec.path, index },
+    state: 'running',
+    spec,
+  }));
+  const control = { drain: (index: number) => after(actors[index]!.stepMs), close: async () => {} };
+  const thread = { alive: () => true, waitedMs: () => 0, terminate: async () => true, control };
+  const population = {
+    ...{ members, residents: () => members, thread: () => thread },
+    ...{ isGone: () => false, register: { leave: () => {} }, end: () => 0 },
+  } as unknown as Population;
+  const ended = async ({ place }: Member) => {
+    const { stepMs, drainMs } = actors[place.index]!;
+    await after(stepMs + drainMs);
+  };
+  const on = { report: () => {}, ended, told: () => undefined };
+  const phases = [
+    { name: 'flows', deadlineMs: flowsMs },
+    { name: 'sinks', deadlineMs: 1000 },
+  ];
+  const stopping = shutDown(population, performance.now(), { phases, stopMs: STOP_MS }, on);
+  await vi.advanceTimersByTimeAsync(30_000);
+  return stopping;
+};
+
 test.each([
-  { stepMs: 3000, drainMs: 200, late: [], elapsedMs: 3200 },
-  { stepMs: 9000, drainMs: 60_000, late: ['busy'], elapsedMs: 21_000 },
-  { stepMs: 60_000, drainMs: 200, late: ['busy'], elapsedMs: 10_000 },
+  { stepMs: 3000, drainMs: 200, shutdownMs: 20_000, late: [], elapsedMs: 3200 },
+  { stepMs: 3000, drainMs: 60_000, shutdownMs: 20_000, late: ['busy'], elapsedMs: 20_000 },
+  { stepMs: 60_000, drainMs: 200, shutdownMs: 20_000, late: ['busy'], elapsedMs: 4000 },
+  { stepMs: 60_000, drainMs: 200, shutdownMs: 5000, late: ['busy'], elapsedMs: 1000 },
 ])(
-  'a step of $stepMs ms before a drain of $drainMs ms may take half of 20 seconds',
-  async ({ stepMs, drainMs, late, elapsedMs }) => {
-    vi.useFakeTimers();
-    onTestFinished(() => void vi.useRealTimers());
-    const after = (ms: number) => new Promise((done) => setTimeout(done, ms, true));
-    const place = { path: 'busy', index: 0 };
-    const members = [{ place, state: 'running', spec: { shutdownMs: 20_000 } }];
-    const control = { drain: () => after(stepMs), close: async () => {} };
-    const thread = { alive: () => true, waitedMs: () => 0, terminate: async () => true, control };
-    const population = {
-      ...{ members, residents: () => members, thread: () => thread },
-      ...{ isGone: () => false, register: { leave: () => {} }, end: () => 0 },
-    } as unknown as Population;
-    const ended = async () => void (await after(stepMs + drainMs));
-    const on = { report: () => {}, ended, told: () => undefined };
-    const times = { phases: [{ name: 'flows', deadlineMs: 20_000 }], stopMs: STOP_MS };
-    const stopping = shutDown(population, performance.now(), times, on);
-    await vi.advanceTimersByTimeAsync(30_000);
-    const report = await stopping;
+  'a step of $stepMs ms before a drain of $drainMs ms may take a fifth of $shutdownMs ms',
+  async ({ late, elapsedMs, ...times }) => {
+    const report = await shutDownBusy(20_000, [{ path: 'busy', ...times }]);
     expect(report.late).toEqual(late);
     expect(report.elapsedMs).toBeCloseTo(elapsedMs, -2);
   },
 );
+
+test('a long step and its drain together leave the next phase its time', async () => {
+  const { late } = await shutDownBusy(5000, [
+    { path: 'busy', stepMs: 2400, drainMs: 60_000, shutdownMs: 20_000 },
+    { path: 'sink', stepMs: 0, drainMs: 500, shutdownMs: 5000, phase: 'sinks' },
+  ]);
+  expect(late).toEqual(['busy']);
+});
+
+test('of several actors that hang, only the first is waited for longer than a second', async () => {
+  const hung = [...'abcdefgh'];
+  const { late } = await shutDownBusy(20_000, [
+    ...hung.map((path) => ({ path, stepMs: 60_000, drainMs: 0, shutdownMs: 20_000 })),
+    { path: 'healthy', stepMs: 0, drainMs: 8000, shutdownMs: 20_000 },
+  ]);
+  expect(late).toEqual(hung);
+});
 
 test('an actor that hangs leaves time for earlier ones, also if it has reused the first place', async () => {
   vi.useFakeTimers();
