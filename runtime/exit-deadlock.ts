@@ -8,10 +8,11 @@ import { isMainThread } from 'node:worker_threads';
 
 const collectGarbage = (): void => {
   setFlagsFromString('--expose-gc');
-  const collect: () => void = runInNewContext('gc');
+  // Under `--expose-gc-as` the function has another name. An error here would skip the program's own exit listeners.
+  const collect: (() => void) | undefined = runInNewContext('globalThis.gc');
   // Compiled code that is saved at the exit is accepted later only under the same flags.
   setFlagsFromString('--no-expose-gc');
-  collect();
+  collect?.();
 };
 
 /** A collection just before the exit leaves the compilers room to finish. Further calls add nothing. */

@@ -35,6 +35,13 @@ export const problemText = (event: RuntimeEvent): string | undefined => {
   }
 };
 
+/**
+ * In cluster mode, pm2 collects a program's log by replacing `write`. Other replacements pass the text on to the stream, which queues
+ * without limit for a stalled reader and ends the program when the reader has gone.
+ */
+const isCollectedByPm2 = (): boolean =>
+  process.env.exec_mode === 'cluster_mode' && Object.hasOwn(process.stderr, 'write');
+
 export type Reporter = {
   readonly watch: (event: RuntimeEvent) => void;
   /** Called after a successful start. A failed start needs no report, because the caller gets the rejection. */
@@ -45,8 +52,7 @@ export const openReporter = (lines: Lines = openLines(2)): Reporter => ({
   watch: (event) => {
     const text = problemText(event);
     if (text === undefined) return;
-    // In cluster mode, pm2 collects a program's log by replacing `write`. A console ignores the stream's errors, as `lines` does.
-    if (Object.hasOwn(process.stderr, 'write')) new Console(process.stderr).log(text);
+    if (isCollectedByPm2()) new Console(process.stderr).log(text);
     else lines.write(`${text}\n`);
   },
   started: (system) => {

@@ -31,18 +31,31 @@ test('an actor that calls process.exit is reported with its code, and garbage is
 });
 
 test('an address that is missing in `sends` is named, and a system that ends in order has code 0', async () => {
-  const { code, stderr } = await run('tell');
+  // Under this flag the collection at the exit is not possible, which must not disturb the program.
+  const { code, stderr } = await run('tell', '--expose-gc-as=collect');
+  expect(stderr).not.toContain('ReferenceError');
   expect(code).toBe(0);
   expect(stderr.match(/echo exists, but is missing in the `sends` of this actor/g)).toHaveLength(1);
 });
 
-test('problems go through a `write` of standard error that a process manager has replaced', () => {
-  const reporter = openReporter();
-  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  onTestFinished(() => write.mockRestore());
-  reporter.watch({ kind: 'log', path: 'a', level: 'warn', text: '9%d', fields: {}, atMs: 0 });
-  expect(write.mock.calls.map(([text]) => text)).toEqual(['a warn: 9%d\n']);
-});
+test.each([
+  { mode: 'cluster_mode', streamed: ['a warn: 9%d\n'], direct: [] },
+  { mode: undefined, streamed: [], direct: ['a warn: 9%d\n'] },
+])(
+  "a replaced `write` of standard error gets the problems only in pm2's cluster mode: $mode",
+  ({ mode, streamed, direct }) => {
+    const written: string[] = [];
+    const lines = { write: (line: string) => written.push(line), takeLost: () => 0, flush() {} };
+    vi.stubEnv('exec_mode', mode);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => write.mockRestore());
+    const { watch } = openReporter(lines);
+    watch({ kind: 'log', path: 'a', level: 'warn', text: '9%d', fields: {}, atMs: 0 });
+    expect(write.mock.calls.map(([text]) => text)).toEqual(streamed);
+    expect(written).toEqual(direct);
+  },
+);
 
 test('what is no problem is not printed', () => {
   expect(problemText({ kind: 'started', path: 'a', incarnation: 0 })).toBeUndefined();
