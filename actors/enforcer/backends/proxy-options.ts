@@ -9,6 +9,8 @@ import { fileReader } from './program.ts';
 export type ProxyOptions = {
   /** Window scale of the host's own sockets, 0..14. */
   readonly windowScale: number;
+  /** Whether the kernel can fit the segment size that the proxy offers to the host's link. That may need a module of its own. */
+  readonly fitsSegments: boolean;
 };
 
 /** What a probe has found. Only options are kept for good; any other result may pass, so the probe is repeated. */
@@ -81,6 +83,8 @@ export const probeProxy = async (
   const shared = await textOf(SHARED);
   const own = await textIn(netns, timeoutMs, OWN);
   if (cookies === undefined || shared === undefined || own === undefined) return 'missing';
-  const options = { windowScale: scaleOf([shared, own]) };
-  return (await accepts(options)).ok ? options : 'missing';
+  const plain = { windowScale: scaleOf([shared, own]), fitsSegments: false };
+  if (!(await accepts(plain)).ok) return 'missing';
+  const fitting = { ...plain, fitsSegments: true };
+  return (await accepts(fitting)).ok ? fitting : plain;
 };

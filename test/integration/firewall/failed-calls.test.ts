@@ -160,6 +160,18 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     expect(backend.limitations()).toEqual([]);
   });
 
+  test.each([
+    ['nftables', 'nft', 'rt mtu'],
+    ['iptables', 'iptables-restore', 'TCPMSS'],
+    ['iptables', 'ip6tables-restore', 'TCPMSS'],
+  ])('%s keeps its SYN proxy while %s refuses `%s`', async (name, program, word) => {
+    const { backend, limits, shown } = flooded(name);
+    lacking(program, word);
+    expect(await backend.restore(limits, now())).toMatchObject([{ ok: true }]);
+    expect(backend.limitations()).toEqual([]);
+    expect(shown()).toMatch(/synproxy/i);
+  });
+
   test('a SYN proxy that only the kernel refuses counts as missing, and a limit on TCP is enforced', async () => {
     const { backend, limits, shown } = flooded('iptables');
     // iptables accepts the proxy without a protocol, and the kernel does not.

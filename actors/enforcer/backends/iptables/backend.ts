@@ -251,10 +251,8 @@ const trySet = async (tools: Tools, set: SetSpec): Promise<Result<void, Fault>> 
 const tryProxy = async (tools: Tools, options: ProxyOptions): Promise<Result<void, Fault>> => {
   for (const { family, restore } of tools.families) {
     if (family === 6 && tools.lacksIpv6) continue;
-    const tried = await restore(
-      RESTORE,
-      lateTrialScript([proxyTrial(family, options), FIT_SEGMENTS]),
-    );
+    const rules = [proxyTrial(family, options), ...(options.fitsSegments ? [FIT_SEGMENTS] : [])];
+    const tried = await restore(RESTORE, lateTrialScript(rules));
     if (tried.ok) {
       // The kernel does not see a rule that its own transaction deletes.
       await restore(RESTORE, removalScript('security', { jumps: [], chains: [TRIAL_CHAIN] }));

@@ -245,7 +245,7 @@ export const rulesScript = (
     ...ordered.flatMap((set) => victimRules(set, exempt)),
     `-A ${CHAIN}-IN-LIMIT ${talkerRule(family)}`,
     ...(proxyOptions === undefined ? [] : proxyRules(family, own, proxyOptions, proxy)),
-    ...(proxyOptions !== undefined && own.some(isProxied)
+    ...(proxyOptions?.fitsSegments === true && own.some(isProxied)
       ? [`-A ${CHAIN}-OUTPUT ${FIT_SEGMENTS}`]
       : []),
     // No packet reaches this rule. The kernel translates the timestamps of proxied connections only while some rule names the proxy.

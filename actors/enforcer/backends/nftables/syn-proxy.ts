@@ -70,7 +70,7 @@ export const proxyProbe = (options: ProxyOptions): string =>
     `add rule ${OURS}_probe input tcp dport 1 ct state invalid,untracked ${statement(4, options)}`,
     `add rule ${OURS}_probe input ${CLEAR_ECHO}`,
     `add chain ${OURS}_probe output { type filter hook output priority 0; }`,
-    `add rule ${OURS}_probe output ${FIT_SEGMENTS}`,
+    ...(options.fitsSegments ? [`add rule ${OURS}_probe output ${FIT_SEGMENTS}`] : []),
     declareAcks(`${OURS}_probe`, 4),
     `add rule ${OURS}_probe input ${forgetAck(4)}`,
   ].join('\n');
@@ -97,7 +97,7 @@ export const proxyRules = (
   const open = portList(failsafe, 'tcp', '-').join(', ');
   return [
     `add chain ${OURS} late { type filter hook input priority ${LATE_PRIORITY}; policy accept; }`,
-    `insert rule ${OURS} output oif != lo ${FIT_SEGMENTS}`,
+    ...(options.fitsSegments ? [`insert rule ${OURS} output oif != lo ${FIT_SEGMENTS}`] : []),
     `${late} ${CLEAR_ECHO}`,
     `${late} iif lo accept`,
     ...(open === '' ? [] : [`${late} tcp dport { ${open} } accept`]),
