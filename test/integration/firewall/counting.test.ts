@@ -1,5 +1,5 @@
 /** What the firewall counts decides whether a policy is withdrawn or released, so it must be neither wrong nor lost. */
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KNOWN_BEFORE_MS } from '#actors/enforcer/backends/policy-effects.ts';
 import {
   arrivals,
@@ -17,6 +17,9 @@ const PORT = 8080;
 const SENT = 5;
 const [BLOCKED, LIMITED, OTHER] = [attackers(4, 1), attackers(4, 2), attackers(4, 3)];
 const criteria = { attempts_per_window: 1, window_s: 3600 };
+/** Turns each request for a connection into a SYN-ACK. The flags are written as raw bits, because `tcp flags set` may have no effect. */
+const FORGING_ANSWERS = `table ip forging { chain output { type filter hook output priority 0
+  tcp flags == syn @th,104,8 set 0x12; }; }`;
 
 describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset and ping)', () => {
   let world: Scene;
@@ -61,6 +64,40 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
       }, PATIENCE_MS);
       await backend.clear();
       expect(found.effects.get(limit.id)).toMatchObject({ collateralPackets: SENT });
+    },
+  );
+
+  test.each(KINDS)(
+    'with $name, the resets of a victim behind a gateway are limited but are no harm, unlike its own requests',
+    async ({ backend: backendIn }) => {
+      const { attacker, victim, gateway } = world;
+      const backend = backendIn(gateway!);
+      await backend.restore([], Date.now());
+      const tcp = { op: 'tcp', to: VICTIM[4], port: PORT, timeoutMs: PATIENCE_MS } as const;
+      const request = { ...tcp, from: VICTIM[4], to: OTHER };
+      expect(await victim.ask(request)).toBe('open');
+      await backend.inspect(Date.now());
+      const target = { ips: [VICTIM[4]], protocols: ['tcp'], direction: 'ingress' as const };
+      const limit = {
+        ...entryOf({ action: 'rate_limit', target, criteria }),
+        committedMs: Date.now() + KNOWN_BEFORE_MS,
+      };
+      await bring(backend, limit);
+      attacker.exec('nft', FORGING_ANSWERS);
+      onTestFinished(() => void attacker.exec('nft', 'delete table ip forging'));
+      for (let k = 1; k <= SENT; k++)
+        await attacker.ask({ ...tcp, from: attackers(4, k), timeoutMs: 1 });
+      const stopped = (packets: number) =>
+        vi.waitUntil(async () => {
+          const seen = await backend.inspect(Date.now());
+          return seen.ok && seen.value.packets.rate_limit >= packets && seen.value;
+        }, PATIENCE_MS);
+      const flooded = await stopped(SENT - 1);
+      await victim.ask({ ...request, timeoutMs: 1 });
+      const asked = await stopped(flooded.packets.rate_limit + 1);
+      await backend.clear();
+      expect(flooded.effects.get(limit.id)?.collateralPackets).toBe(0);
+      expect(asked.effects.get(limit.id)?.collateralPackets).toBeGreaterThan(0);
     },
   );
 

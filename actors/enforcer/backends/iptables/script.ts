@@ -199,6 +199,8 @@ const rejectRules = (family: Family, sets: readonly SetSpec[]): readonly string[
 const endings = (family: Family, sets: readonly SetSpec[]): readonly string[] => [
   // This rule has no target. It only counts.
   `-A ${CHAIN}-DO-IN-LIMIT ! -p icmpv6 -m conntrack --ctstate UNTRACKED`,
+  // A victim behind a gateway is a known client, and answers forged packets with resets. Their loss must not count as harm.
+  `-A ${CHAIN}-DO-IN-LIMIT -p tcp --tcp-flags RST RST -j ${CHAIN}-DO-LIMIT`,
   ...STOPPING.flatMap((stage) => [
     `-A ${CHAIN}-DO-IN-${stage} ${countFor(hitsOf(family), 'src', isClient(family))}`,
     `-A ${CHAIN}-DO-IN-${stage} -j ${CHAIN}-DO-${stage}`,

@@ -140,6 +140,8 @@ const skeleton = ({ failsafe, packets, proxyOptions }: TableParts): string[] => 
         (rule) => `add rule ${OURS} do_in_${stage} ${rule}`,
       ),
     ]),
+    // A victim behind a gateway is a known client, and answers forged packets with resets. Their loss must not count as harm.
+    `insert rule ${OURS} do_in_limit tcp flags & rst == rst goto do_limit`,
     `insert rule ${OURS} do_in_limit ct state untracked meta l4proto != 58 counter name untracked_drops`,
     `add rule ${OURS} do_drop counter name dropped drop`,
     `add rule ${OURS} do_limit counter name limited drop`,
