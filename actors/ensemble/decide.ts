@@ -9,7 +9,7 @@ import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
 import { type Finding, findingAt } from './findings.ts';
 import { type Growth, grown, postpone } from './growth.ts';
-import { isDenial, isExcused } from './incident.ts';
+import { isDenial, isDoubtful, isExcused } from './incident.ts';
 import { type Incidents, isFlooding, sight } from './incidents.ts';
 import { continuesFlood } from './lasting-floods.ts';
 import { ENGINES, type Engine } from './protocol.ts';
@@ -181,7 +181,7 @@ const withRecalled = (
   for (const { opinion, threat, verdict } of heard) {
     if ((opinion.engine === 'ml') !== isFlow || opinion.score < RECALLED_FROM) continue;
     const place = { findings: verdict.findings, subject: row, threat };
-    const isSpared = subject.isForgeable === true || isExcused(opinion.engine, threat, subject);
+    const isSpared = isDoubtful(threat, subject) || isExcused(opinion.engine, threat, subject);
     remember(recall, keys, opinion, place, isSpared ? '' : suspect, subject.lastMs);
   }
   return opinions;

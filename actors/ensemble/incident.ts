@@ -80,6 +80,10 @@ const isHarmlessRise = (engine: Engine, subject: Subject): boolean =>
 export const isExcused = (engine: Engine, threat: Threat, subject: Subject): boolean =>
   isHarmlessRise(engine, subject) || (isDenial(threat) && subject.mayBeOutage === true);
 
+/** Whether a window is too uncertain for a drop. That also holds for the flows which recall its scores. */
+export const isDoubtful = (threat: Threat, subject: Subject): boolean =>
+  subject.isForgeable === true || (threat === 'brute_force' && subject.isPresumed === true);
+
 /** The engines that flagged this source. If `source` is '', the engines that flagged any part of the incident. */
 export const accusersOf = ({ accusers }: Incident, source: string): Engine[] =>
   ENGINES.filter((engine) =>

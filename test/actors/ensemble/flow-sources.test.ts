@@ -142,11 +142,13 @@ const longStream: Habit = (scene, atUs) => {
 };
 
 /** A build server outside logs in by key, for one short command each time; sizes are those of OpenSSH 9.2. */
-const deployment: Habit = (scene, atUs) => {
-  const ends = { client: scene.outside(), server: scene.inside(7), port: 22 };
-  for (let i = 0; i < 60; i += 1)
-    exchange(scene, { ...ends, atUs: atUs + i * 500_000 }, 3_673, 3_593);
-};
+const deployment =
+  (gapS: number): Habit =>
+  (scene, atUs) => {
+    const ends = { client: scene.outside(), server: scene.inside(7), port: 22 };
+    for (let i = 0; i < 60; i += 1)
+      exchange(scene, { ...ends, atUs: atUs + i * gapS * 1e6 }, 3_673, 3_593);
+  };
 
 describe.each<Teller>(['router', 'zeek', 'eve'])('told by %s', (toldBy) => {
   test.each<[string, Habit]>([
@@ -206,12 +208,16 @@ describe.each<Teller>(['router', 'zeek', 'eve'])('told by %s', (toldBy) => {
     },
   );
 
-  test('whoever is only presumed to guess passwords is never dropped', async () => {
-    const incidents = await incidentsOf(toldBy, deployment);
-    expect(incidents.map(({ threat, action }) => [threat, action])).toEqual([
-      ['brute_force', 'rate_limit'],
-    ]);
-  });
+  // At the slower pace, the first report comes from a flow, which recalls the score of a window.
+  test.each([0.5, 12])(
+    'whoever is only presumed to guess passwords is never dropped (every %s s)',
+    async (gapS) => {
+      const incidents = await incidentsOf(toldBy, deployment(gapS));
+      expect(incidents.map(({ threat, action }) => [threat, action])).toEqual([
+        ['brute_force', 'rate_limit'],
+      ]);
+    },
+  );
 });
 
 test('a slow scan by FIN is found where a router tells one direction', async () => {
