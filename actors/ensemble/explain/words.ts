@@ -76,7 +76,7 @@ const STATISTICS = lookupTable<string>({
   probes: 'connections opened and then reset without data',
   authSessions: 'failed logins or short login sessions',
   guesses: 'failed logins with different credentials, or short SSH and remote desktop sessions',
-  flows: 'flows that match the rule',
+  flows: 'flows',
   ...INTRUSION_WORDS,
 });
 
