@@ -34,11 +34,15 @@ export const countSender = (host: Host, p: Segment, view: DataView): void => {
   if (place >= 0) notePeer(host, place, view, p.sourceAt);
 };
 
-/** Weighs a flood between two ports, which is one flow, by its packets. Otherwise the peer and port with most flows are blamed. */
-export const weighFlood = ({ numbers, at }: Host, p: Segment, perSecond: number): void => {
-  if (!(perSecond > 1)) return;
-  addMore(numbers, at + TOP_PEERS, p.sourceHash, perSecond - 1);
-  addMore(numbers, at + TOP_PORTS, p.destinationPort, perSecond - 1);
+/**
+ * Weighs a flood between two ports, which is one flow, by its packets or requests. Otherwise the peer and port with most flows are
+ * blamed. Call it before the flow's peer is counted, which stores the address of a peer that has just got a slot.
+ */
+export const weighFlood = ({ numbers, at, side }: Host, p: Segment, weight: number): void => {
+  if (!(weight > 1)) return;
+  const peerHash = side === 'source' ? p.destinationHash : p.sourceHash;
+  addMore(numbers, at + TOP_PEERS, peerHash, weight - 1);
+  addMore(numbers, at + TOP_PORTS, p.destinationPort, weight - 1);
 };
 
 /** Returns the peer's index among the heavy hitters, or a negative number. */

@@ -8,7 +8,7 @@ import { isIcmp } from '#proto/ip.ts';
 import { delayOf, LATE_MAX_S } from '#proto/late-flows.ts';
 import { RETRY_WEIGHT } from './acquaintances.ts';
 import { countBot } from './bots.ts';
-import { C, plus, settle } from './counters.ts';
+import { C, FINE_BUCKETS, plus, settle } from './counters.ts';
 import { countDealing, countPorts, weighFlood } from './dealings.ts';
 import {
   areKnownPeers,
@@ -31,6 +31,7 @@ import { countPresumedRequests, presumedRequestsOf } from './presumed-requests.t
 import { expectReports, unexpectedOf } from './reports.ts';
 import { followRoutine } from './routines.ts';
 import { isSought, noteSearch } from './searches.ts';
+import type { Segment } from './segment.ts';
 import { noteUnanswered } from './shared-address.ts';
 import { HISTOGRAM_BINS, weigh } from './sketch.ts';
 import type { Turn } from './turn.ts';
@@ -95,6 +96,12 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
   weigh(host.numbers, host.at, LENGTH_CLASSES, Math.min(HISTOGRAM_BINS - 1, length));
   countPorts(host, sourcePort, destinationPort, protocol, second);
 };
+
+/** The DNS queries or web requests that the flow adds to the windows in which floods of them are counted. */
+const askedIn = (p: Segment, { perSecond, seconds }: Facts, requests: number): number =>
+  p.protocol === UDP && p.destinationPort === DNS
+    ? perSecond
+    : requests * Math.min(1, FINE_BUCKETS / seconds);
 
 /** The peer's address is at `peerAt`. */
 export const countPeer = (
@@ -217,6 +224,7 @@ export const observeFlow = (
   const beginner = hostOf(windows, 'source', columns, isHeavy);
   if (beginner !== undefined) {
     count(windows, beginner, facts, verdict);
+    if (facts.isExported) weighFlood(beginner, p, askedIn(p, facts, requests));
     countPeer(beginner, columns, p.destinationAt, p.destinationHash, p.second);
     if (facts.isExported && turn.completed && !facts.isAccepted) noteUnanswered(beginner, p.second);
     if (turn.attempt) expectReports(beginner, facts.perSecond);
@@ -234,7 +242,7 @@ export const observeFlow = (
   countPartial(windows, columns, row, target);
   count(windows, target, facts, verdict);
   if (beginner !== undefined) countBot(windows, columns, beginner, target, turn);
-  countPeer(target, columns, p.sourceAt, p.sourceHash, p.second);
   if (facts.isExported) weighFlood(target, p, Math.max(verdict.unasked, facts.syn));
+  countPeer(target, columns, p.sourceAt, p.sourceHash, p.second);
   burst(windows, target);
 };

@@ -259,14 +259,21 @@ export const add = (numbers: Float64Array, at: number, bits: number): number => 
   return least;
 };
 
-/** Adds more weight to the key that was just passed to `add`. If it got no slot, the shares of the others still shrink. */
+/** Like `add`, for any weight. The caller must then pass the key to `add`, which returns its slot. */
 export const addMore = (numbers: Float64Array, at: number, bits: number, weight: number): void => {
+  const key = bits >>> 0;
   numbers[at] = numbers[at]! + weight;
+  let least = 0;
   for (let i = 0; i < HEAVY_KEYS; i += 1) {
-    if (numbers[at + KEYS + i] !== bits >>> 0) continue;
-    numbers[at + WEIGHTS + i] = Math.fround(numbers[at + WEIGHTS + i]! + weight);
-    return;
+    if (numbers[at + KEYS + i] === key) {
+      numbers[at + WEIGHTS + i] = Math.fround(numbers[at + WEIGHTS + i]! + weight);
+      return;
+    }
+    if (numbers[at + WEIGHTS + i]! < numbers[at + WEIGHTS + least]!) least = i;
   }
+  const left = numbers[at + WEIGHTS + least]! - weight;
+  if (left < 0) numbers[at + KEYS + least] = key;
+  numbers[at + WEIGHTS + least] = Math.fround(Math.abs(left));
 };
 
 export const ageHeavy = (numbers: Float64Array, at: number, kept: number): void => {

@@ -123,3 +123,48 @@ test('a server is no scanner for SYN-ACKs that a router exports by themselves', 
   });
   expect(incidents).toEqual([]);
 });
+
+/** Four pairs of hosts and four ports, which fill the slots of the heaviest peers and ports before a flood begins. */
+const chatter = (scene: Scene, endsOf: (other: Address) => Pick<Ends, 'client' | 'server'>) => {
+  for (let i = 0; i < 120; i += 1) {
+    const ends = endsOf(address(`81.2.70.${20 + (i % 4)}`));
+    ask(scene, { ...ends, port: 120 + (i % 4), atUs: scene.beganUs + i * 125_000 }, 48, 48);
+  }
+};
+
+const queriesFromOneSocket = (scene: Scene): void => {
+  chatter(scene, (server) => ({ client: OTHER, server }));
+  const ends = { client: OTHER, server: SERVER, port: 53, clientPort: 4_000 };
+  for (let i = 0; i < 4_000; i += 1) {
+    ask(scene, { ...ends, atUs: scene.beganUs + 10e6 + i * 500 }, 40, 90);
+  }
+};
+
+const requestsInOneConnection = (scene: Scene): void => {
+  chatter(scene, (server) => ({ client: OTHER, server }));
+  const line = connect(scene, OTHER, 5);
+  for (let i = 0; i < 2_500; i += 1) request(line);
+};
+
+const datagramsAmongClients = (scene: Scene): void => {
+  chatter(scene, (client) => ({ client, server: SERVER }));
+  const ends = { client: OTHER, server: SERVER, port: 80, clientPort: 4_000 };
+  for (let i = 0; i < 8_000; i += 1) {
+    ask(scene, { ...ends, atUs: scene.beganUs + 10e6 + i * 250 }, 500, 0);
+  }
+};
+
+test.each([
+  ['DNS queries', 'router', queriesFromOneSocket, 53],
+  ['DNS queries', 'zeek', queriesFromOneSocket, 53],
+  ['web requests', 'router', requestsInOneConnection, 80],
+  ['datagrams', 'router', datagramsAmongClients, 80],
+] as const)(
+  'a flood of %s in one flow keeps its ends and its port beside other flows (%s)',
+  async (_, toldBy, make, port) => {
+    const { told } = await judged(toldBy, make);
+    expect(told[0]?.payload).toMatchObject({
+      ...{ src_ip: '81.2.69.2', dst_ip: '10.0.0.7', dst_ports: [port] },
+    });
+  },
+);
