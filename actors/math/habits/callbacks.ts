@@ -10,6 +10,7 @@ import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { LATE_MAX_S } from '#proto/late-flows.ts';
 import { sizeOf } from '#proto/lru.ts';
 import { isWithin, watchedAt } from './clock.ts';
 import { type Contact, isCoded, isOpen } from './contact.ts';
@@ -89,6 +90,16 @@ const spreadOf = (values: readonly number[]): Spread => {
   return { median, share: far / Math.max(median, 1e-9) };
 };
 
+/**
+ * After the clock was set back, new calls would fall between the known ones, and a program would seem to poll twice as often. The known
+ * calls are moved so that the step becomes one long gap, as a step ahead does.
+ */
+const followStepBack = ({ atS }: Series, { beganS, endedS, isInOrder }: Contact): void => {
+  const newestS = atS.at(-1) ?? endedS;
+  if (!isInOrder || newestS - endedS <= LATE_MAX_S) return;
+  for (const [i, known] of atS.entries()) atS[i] = known - 2 * (newestS - beganS);
+};
+
 /** Returns false if the contact is part of a known call. */
 const add = (series: Series, contact: Contact): boolean => {
   const { beganS, upBytes, downBytes, fromPort, protocol } = contact;
@@ -96,6 +107,7 @@ const add = (series: Series, contact: Contact): boolean => {
   const goesOn = protocol === 17 && fromPort === series.fromPort;
   series.fromPort = fromPort;
   if (goesOn || !contact.isBegun) return false;
+  followStepBack(series, contact);
   let offS = Number.POSITIVE_INFINITY;
   for (const known of series.atS) offS = Math.min(offS, Math.abs(known - beganS));
   if (offS > BETWEEN_S.min && offS < BETWEEN_S.max) series.between = (series.between ?? 0) + 1;

@@ -28,6 +28,8 @@ export type Contact = {
   /** Capture time, s. */
   readonly beganS: number;
   readonly endedS: number;
+  /** The source passes its flows on about when they end. A table may have them in any order. */
+  readonly isInOrder: boolean;
   /** The connection began with this flow. Long connections are split into several flows. */
   readonly isBegun: boolean;
   /**
@@ -151,8 +153,9 @@ export const contactOf = (
   const toPort = get.destinationPort(view, row);
   const asks = asksOf(view, row);
   const isUsual = isAskedByTheClock(toPort) && (clues & CLUE.lone) === 0;
+  const isRow = flowCloseReason(view, row) === 'row';
   // Imported flow records do not contain the queried DNS names.
-  const isUntold = toPort === DNS_PORT && flowCloseReason(view, row) === 'row';
+  const isUntold = toPort === DNS_PORT && isRow;
   return turned({
     from: addressAt(view, row * size + offset.source),
     to: addressAt(view, row * size + offset.destination),
@@ -167,6 +170,7 @@ export const contactOf = (
     toPort,
     beganS: beganUs / 1e6,
     endedS: get.lastUs(view, row) / 1e6,
+    isInOrder: !isRow || (marks & FLOW_MARK.exported) !== 0,
     asks,
     isCall: asks === undefined && !isUntold && !isStated({ clues, doubts }) && !isUsual,
     context: get.context(view, row),

@@ -60,6 +60,20 @@ test('uploads of many hours are not added up after the clock was set back', () =
   expect(foundIn([...steady(48, 0), ...steady(12, 30 * HOUR_S)])).toEqual([]);
 });
 
+test('calls before and after the clock was set back by an hour do not fall between each other', () => {
+  const across = (count: number, everyS: number): Flow[] => [
+    ...calls(count, everyS, {}, HOUR_S),
+    ...calls(count, everyS, {}, (count + 0.5) * everyS),
+  ];
+  expect(foundIn(across(48, 120))).toEqual([]);
+  expect(foundIn(across(10, 60))).toHaveLength(1);
+});
+
+test('the calls of a table count in any order', () => {
+  const rows = calls(20, 80, { closed: 'row' });
+  expect(foundIn([0, 1, 2, 3].flatMap((k) => rows.filter((_, i) => i % 4 === k)))).toHaveLength(1);
+});
+
 test('a restart keeps the habits although the clock was once far ahead', () => {
   const all = calls(20, 60);
   const wrong = browsing(1, 400 * DAY_S);
