@@ -24,6 +24,8 @@ export const networkOf = (address: Address): Cidr => {
 
 /** From this many connections without data in ten seconds, `math` flags their source. */
 export const UNUSED_LIMIT = 100;
+/** Likewise for slow requests in a minute. It is slightly below the 150 workers that Apache has on Debian. */
+export const WAITING_LIMIT = 140;
 
 /** A window counts repeated requests by the hundred. */
 export const REPEATS_UNIT = 100;

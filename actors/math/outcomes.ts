@@ -6,7 +6,7 @@
 import { repeatedRequests, WINDOW } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
 import type { Threat } from '#proto/threats.ts';
-import { isInternal, UNUSED_LIMIT } from '#proto/window.ts';
+import { isInternal, UNUSED_LIMIT, WAITING_LIMIT } from '#proto/window.ts';
 
 export type Outcome = {
   readonly threat: Threat;
@@ -22,8 +22,6 @@ const { get } = WINDOW;
 const FAILURES_LIMIT = 20;
 const REFUSALS_LIMIT = 8;
 const REPEATED_LIMIT = 2_000;
-/** The limit for a window of 60 s. It is slightly below the 150 workers that Apache has on Debian. */
-const WAITING_LIMIT = 140;
 const ONE_PEER_SHARE = 0.8;
 
 /** Whether one external machine talks mostly to one server. Internal proxies, load tests and NATs can look like a flood. */

@@ -3,9 +3,9 @@
  * is shared.
  */
 import { CONTEXT } from '#proto/context.ts';
-import { FLOW, isServedByMany, WINDOW } from '#proto/flow-batch.ts';
+import { FLOW, isServedByMany, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
-import { isInternal } from '#proto/window.ts';
+import { isInternal, WAITING_LIMIT } from '#proto/window.ts';
 import { isBystander, isSpared } from './bystanders.ts';
 import { isDown } from './coping.ts';
 import type { Host } from './host.ts';
@@ -78,10 +78,19 @@ const hasUnprovenFailures = (
   return isChecker || mayBeFirstChecks(view, row, segment.home);
 };
 
+/**
+ * Slow requests outside a completed connection make their address count as shared, so these are the source's own. Its other requests
+ * must not excuse them: a few of slowhttptest's arrive after the server has closed. Forged logins still must not count.
+ */
+const holdsServer = (view: DataView, row: number): boolean =>
+  windowSide(view, row) === 'source' &&
+  WINDOW.get.slowRequests(view, row) >= WAITING_LIMIT &&
+  WINDOW.get.authSessions(view, row) === 0;
+
 const describeSource = (source: Host, second: number, view: DataView, row: number): void => {
   if (isShared(source, second)) WINDOW.set.sharedSource(view, row, 1);
   const isForgeable = source.unprovenSecond * 1_000 >= WINDOW.get.startMs(view, row);
-  if (isForgeable) WINDOW.set.forgeableSource(view, row, 1);
+  if (isForgeable && !holdsServer(view, row)) WINDOW.set.forgeableSource(view, row, 1);
 };
 
 /** Learns from the window of a source, and adds to each window what is known of its source or of its busiest peer. */

@@ -185,6 +185,18 @@ test.each([
   expect(await reported({ port: 443, perSecond: 5 }, script)).toEqual([]);
 });
 
+test('slow requests are dropped although a few arrive after the server has closed', async () => {
+  const script: Script = (line, scene) => {
+    if (scene.rng.unit() > 0.1) return words(4)(line, scene);
+    shakeHands(line);
+    line.close('server');
+    // Only the server has sent its FIN.
+    scene.packets.length -= 2;
+    line.say('client', 300, DATA);
+  };
+  expect(await reported({ port: 443, perSecond: 6 }, script)).toEqual(['dos drop']);
+});
+
 test('a slow request over TLS still counts if its client closes after the server', async () => {
   const script: Script = (line, scene) => {
     words(2)(line, scene);
