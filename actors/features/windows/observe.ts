@@ -117,6 +117,7 @@ const countPeer = (
 /** Whether the packet adds a few bytes to an endless request. A video player reads slowly too, but sends no payload. */
 const isSlowRequest = ({ segment }: Windows, turn: Turn): boolean =>
   turn.stalled &&
+  !turn.isHttp2 &&
   segment.payloadBytes > 0 &&
   (isWeb(turn) || (segment.webMarks & PACKET_MARK.parts) !== 0);
 
@@ -138,7 +139,7 @@ export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort:
   if (turn.stalled) plus(host, C.stalls);
   if (isSlowRequest(windows, turn)) plus(host, C.slowRequests);
   if (turn.resumed) plus(host, C.stalls, -1);
-  if (turn.gaveUp || (turn.resumed && !turn.fromInitiator && isWeb(turn)))
+  if (turn.gaveUp || (turn.resumed && !turn.fromInitiator && isWeb(turn) && !turn.isHttp2))
     plus(host, C.slowRequests, -1);
   if (turn.pages !== 0) plus(host, C.pages, turn.pages);
   if (turn.abandoned !== 0) plus(host, C.abandoned, turn.abandoned);

@@ -108,11 +108,26 @@ const goesOnRefused = (table: Connections, at: number, p: Segment): boolean =>
 /** Times are whole seconds. */
 const AT_ONCE_S = 1;
 
+/** The sizes of a record that holds only the acknowledgement of HTTP/2's settings (RFC 9113, 6.5.3), as in `CANCEL_BYTES`. */
+const SETTLED_BYTES: ReadonlySet<number> = new Set([31, 38]);
+
+/** The mark in `E.http2`. It lies above any number of turns, which other services keep in the same word. */
+const HTTP2 = 2 ** 29;
+
+/** Each side of HTTP/2 acknowledges the other's settings at once, and at least one of them usually does so in a record of its own. */
+const showsHttp2 = ({ words, turn }: Connections, at: number, p: Segment): boolean =>
+  SETTLED_BYTES.has(p.payloadBytes) &&
+  p.speech === SPEECH.secret &&
+  turn.idleSeconds <= AT_ONCE_S &&
+  TLS_WEB_PORTS.has(turn.fromInitiator ? p.destinationPort : p.sourcePort) &&
+  (!turn.fromInitiator || words[at + E.answered]! > 0);
+
 /** Updates the wait state for payload that does not begin a stall. The rest of an error page changes nothing. */
 const heedWords = (table: Connections, at: number, p: Segment): void => {
   const { words, turn } = table;
   const wait = waitOf(words, at);
   if (wait === WAIT.stalled || wait === WAIT.served || wait === WAIT.full) return;
+  if (wait !== WAIT.suspected && showsHttp2(table, at, p)) words[at + E.http2] = HTTP2;
   if (wait === WAIT.suspected) {
     turn.resumed =
       !turn.fromInitiator && turn.idleSeconds <= AT_ONCE_S && p.speech !== SPEECH.webError;
@@ -188,6 +203,7 @@ const heedParting = ({ words, turn }: Connections, at: number, p: Segment): void
 /** Follows a segment from either side, before its payload is counted. */
 export const heedWait = (table: Connections, at: number, p: Segment): void => {
   const { fromInitiator } = table.turn;
+  table.turn.isHttp2 = table.words[at + E.http2] === HTTP2;
   if (fromInitiator && p.payloadBytes > 0 && isRetransmission(table, at, p)) return;
   if (fromInitiator && p.windowBytes > 0 && waitOf(table.words, at) === WAIT.full) {
     heedWindow(table, at);

@@ -50,6 +50,8 @@ export type Turn = {
   resumed: boolean;
   /** That stall was the initiator's last message before it closed. */
   gaveUp: boolean;
+  /** The TLS connection carries HTTP/2, whose whole requests can be as short as the pieces of a slow one. */
+  isHttp2: boolean;
   /** 1 when the responder closes the connection, and -1 when the initiator reacts to that. */
   abandoned: number;
   /** 1 for a response with a web page; -1 for a proxied request, whose page is for another client. */
@@ -127,6 +129,7 @@ export const newTurn = (): Turn => ({
   stalled: false,
   resumed: false,
   gaveUp: false,
+  isHttp2: false,
   abandoned: 0,
   pages: 0,
   idleSeconds: 0,
@@ -159,7 +162,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.began = turn.attempt = turn.answered = turn.completed = turn.isProven = false;
   turn.refused = turn.closed = turn.probed = turn.unanswered = turn.isOvertaken = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
-  turn.stalled = turn.resumed = turn.gaveUp = false;
+  turn.stalled = turn.resumed = turn.gaveUp = turn.isHttp2 = false;
   turn.isSwollen = turn.withdrawn = turn.isRoutine = false;
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;

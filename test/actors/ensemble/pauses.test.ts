@@ -185,6 +185,21 @@ test.each([
   expect(await reported({ port: 443, perSecond: 5 }, script)).toEqual([]);
 });
 
+test.each([
+  ['the server over TLS 1.3', 'server', 31],
+  ['the client over TLS 1.2', 'client', 38],
+] as const)('polls are not dropped if %s shows HTTP/2', async (_, side, settledBytes) => {
+  const script: Script = (line) => {
+    shakeHands(line);
+    line.say(side, settledBytes, DATA);
+    for (let n = 0; n < 4; n += 1) {
+      line.say('client', 45, DATA);
+      line.wait(5e6);
+    }
+  };
+  expect(await reported({ port: 443, perSecond: 5 }, script)).toEqual(['dos rate_limit']);
+});
+
 test('slow requests are dropped although a few arrive after the server has closed', async () => {
   const script: Script = (line, scene) => {
     if (scene.rng.unit() > 0.1) return words(4)(line, scene);
