@@ -7,8 +7,8 @@ import { isShortage } from '#native/shortage.ts';
 import { fileReader } from './program.ts';
 
 export type ProxyOptions = {
-  /** Window scale of the host's own sockets, 0..14. */
-  readonly windowScale: number;
+  /** Window scale of the host's own sockets, 0..14; undefined where the host does not scale windows. */
+  readonly windowScale: number | undefined;
   /** Whether the kernel can fit the segment size that the proxy offers to the host's link. That may need a module of its own. */
   readonly fitsSegments: boolean;
 };
@@ -42,6 +42,8 @@ const SHARED = '/proc/sys/net/core/rmem_max';
  * does not echo it, so the connection would get a wrong scale.
  */
 const COOKIES = '/proc/sys/net/ipv4/tcp_syncookies';
+/** At 0 the host ignores a client's window scale, so the proxy must not agree to one. Even a scale of 0 would let the client use its own. */
+const SCALING = '/proc/sys/net/ipv4/tcp_window_scaling';
 /** The window scale that Linux uses with its default buffer sizes. */
 const SCALE_DEFAULT = 7;
 const SCALE_MAX = 14;
@@ -82,8 +84,12 @@ export const probeProxy = async (
   if (cookies?.trim() === '2') return 'harmful';
   const shared = await textOf(SHARED);
   const own = await textIn(netns, timeoutMs, OWN);
-  if (cookies === undefined || shared === undefined || own === undefined) return 'missing';
-  const plain = { windowScale: scaleOf([shared, own]), fitsSegments: false };
+  const scaling = await textIn(netns, timeoutMs, SCALING);
+  if (cookies === undefined || shared === undefined || own === undefined || scaling === undefined) {
+    return 'missing';
+  }
+  const windowScale = scaling.trim() === '0' ? undefined : scaleOf([shared, own]);
+  const plain = { windowScale, fitsSegments: false };
   if (!(await accepts(plain)).ok) return 'missing';
   const fitting = { ...plain, fitsSegments: true };
   return (await accepts(fitting)).ok ? fitting : plain;

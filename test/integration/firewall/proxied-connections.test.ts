@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   attackers,
+  give,
   type Namespace,
   type Scene,
   scene,
@@ -32,6 +33,11 @@ require('node:readline').createInterface({ input: process.stdin }).on('line', as
 const COUNTING_OFFERS = `table inet offers { chain input { type filter hook input priority 0
   meta nfproto ipv4 tcp window 0 tcp option maxseg size 1360 counter
   meta nfproto ipv6 tcp window 0 tcp option maxseg size 1340 counter; }; }`;
+
+/** Counts the proxy's answers if they offer no window scale. */
+const COUNTING_UNSCALED = `table inet unscaled { chain input { type filter hook input priority 0
+  meta nfproto ipv4 tcp flags & syn == syn tcp window 0 tcp option window missing counter
+  meta nfproto ipv6 tcp flags & syn == syn tcp window 0 tcp option window missing counter; }; }`;
 
 const startIn = ({ name }: Namespace, ...words: readonly string[]) => {
   const child = spawn('ip', ['netns', 'exec', name, process.execPath, '-e', ...words]);
@@ -81,6 +87,21 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
         expect(await attacker.ask({ op: 'tcp', ...flow, timeoutMs: PATIENCE_MS })).toBe('open');
       }
       expect(attacker.exec('nft', 'list table inet offers')).not.toContain('packets 0 ');
+    });
+
+    // The host would take the client's scaled window for a few bytes, and send no more than those at a time.
+    test('the proxy agrees to no window scale if the host uses none', async () => {
+      const { attacker, victim } = world;
+      victim.set({ 'ipv4/tcp_window_scaling': 0 });
+      await victim.ask({ op: 'listen', port: PORT + 2 });
+      give(attacker, 'wire', `${attackers(4, 11)}/24`, `${attackers(6, 11)}/64`);
+      await bring(backendIn(victim), entryOf({ action: 'rate_limit', target, ttlMs: 600_000 }));
+      attacker.exec('nft', COUNTING_UNSCALED);
+      for (const family of FAMILIES) {
+        const flow = { from: attackers(family, 11), to: VICTIM[family], port: PORT + 2 };
+        expect(await attacker.ask({ op: 'tcp', ...flow, timeoutMs: PATIENCE_MS })).toBe('open');
+      }
+      expect(attacker.exec('nft', 'list table inet unscaled')).not.toContain('packets 0 ');
     });
   });
 }

@@ -19,8 +19,10 @@ const IS_SYN = '-p tcp --tcp-flags FIN,SYN,RST,ACK SYN';
 const IS_ACK = '-p tcp --tcp-flags SYN,RST,ACK ACK';
 const TCP = 'p6';
 
-const target = (family: Family, { windowScale }: ProxyOptions): string =>
-  `-j SYNPROXY --mss ${SEGMENT_BYTES[family]} --wscale ${windowScale} --timestamp --sack-perm`;
+const target = (family: Family, { windowScale }: ProxyOptions): string => {
+  const scale = windowScale === undefined ? '' : ` --wscale ${windowScale}`;
+  return `-j SYNPROXY --mss ${SEGMENT_BYTES[family]}${scale} --timestamp --sack-perm`;
+};
 
 /** Selects the inbound limits that can name TCP. A limit without a protocol is not proxied, because it may concern any traffic. */
 export const isProxied = ({ direction, effect, shape }: SetSpec): boolean =>

@@ -48,8 +48,10 @@ const declareAcks = (table: string, family: Family): string =>
 const forgetAck = (family: Family): string =>
   `delete @${acksOf(family)} { ${connectionOf(family)} }`;
 
-const statement = (family: Family, { windowScale }: ProxyOptions): string =>
-  `synproxy mss ${SEGMENT_BYTES[family]} wscale ${windowScale} timestamp sack-perm`;
+const statement = (family: Family, { windowScale }: ProxyOptions): string => {
+  const scale = windowScale === undefined ? '' : ` wscale ${windowScale}`;
+  return `synproxy mss ${SEGMENT_BYTES[family]}${scale} timestamp sack-perm`;
+};
 
 /**
  * Selects the inbound limits that name a protocol. Other limits are not proxied, because they may concern traffic other than TCP. A set
