@@ -11,6 +11,11 @@ export type ProxyOptions = {
   readonly windowScale: number | undefined;
   /** Whether the kernel can fit the segment size that the proxy offers to the host's link. That may need a module of its own. */
   readonly fitsSegments: boolean;
+  /**
+   * Whether the kernel can tell the connections that TPROXY diverts from another host to a local program. The proxy would open them to that
+   * other host. A transparent socket alone does not show one, because a service may use it for a floating address of this host.
+   */
+  readonly skipsDiverted: boolean;
 };
 
 /** What a probe has found. Only options are kept for good; any other result may pass, so the probe is repeated. */
@@ -89,8 +94,11 @@ export const probeProxy = async (
     return 'missing';
   }
   const windowScale = scaling.trim() === '0' ? undefined : scaleOf([shared, own]);
-  const plain = { windowScale, fitsSegments: false };
-  if (!(await accepts(plain)).ok) return 'missing';
-  const fitting = { ...plain, fitsSegments: true };
-  return (await accepts(fitting)).ok ? fitting : plain;
+  let options = { windowScale, fitsSegments: false, skipsDiverted: false };
+  if (!(await accepts(options)).ok) return 'missing';
+  for (const extra of [{ fitsSegments: true }, { skipsDiverted: true }]) {
+    const better = { ...options, ...extra };
+    if ((await accepts(better)).ok) options = better;
+  }
+  return options;
 };

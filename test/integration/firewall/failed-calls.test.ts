@@ -164,6 +164,8 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     ['nftables', 'nft', 'rt mtu'],
     ['iptables', 'iptables-restore', 'TCPMSS'],
     ['iptables', 'ip6tables-restore', 'TCPMSS'],
+    ['nftables', 'nft', 'socket transparent'],
+    ['iptables', 'iptables-restore', '-m socket'],
   ])('%s keeps its SYN proxy while %s refuses `%s`', async (name, program, word) => {
     const { backend, limits, shown } = flooded(name);
     lacking(program, word);

@@ -45,14 +45,7 @@ import {
   meterNames,
   presenceScript,
 } from './set-scripts.ts';
-import {
-  ackSetsOf,
-  ackSetsTrial,
-  createAckSets,
-  FIT_SEGMENTS,
-  NO_ACK_SETS,
-  proxyTrial,
-} from './syn-proxy.ts';
+import { ackSetsOf, ackSetsTrial, createAckSets, NO_ACK_SETS, optionsTrial } from './syn-proxy.ts';
 import { isUnlisted, UNLISTED, UNPARSED, unlistedRules } from './unlisted.ts';
 
 type Tables = { readonly family: Family; readonly save: Program; readonly restore: Program };
@@ -251,8 +244,7 @@ const trySet = async (tools: Tools, set: SetSpec): Promise<Result<void, Fault>> 
 const tryProxy = async (tools: Tools, options: ProxyOptions): Promise<Result<void, Fault>> => {
   for (const { family, restore } of tools.families) {
     if (family === 6 && tools.lacksIpv6) continue;
-    const rules = [proxyTrial(family, options), ...(options.fitsSegments ? [FIT_SEGMENTS] : [])];
-    const tried = await restore(RESTORE, lateTrialScript(rules));
+    const tried = await restore(RESTORE, lateTrialScript(optionsTrial(family, options)));
     if (tried.ok) {
       // The kernel does not see a rule that its own transaction deletes.
       await restore(RESTORE, removalScript('security', { jumps: [], chains: [TRIAL_CHAIN] }));

@@ -69,6 +69,16 @@ export const proxyTrial = (family: Family, options: ProxyOptions): string =>
 export const FIT_SEGMENTS =
   '! -o lo -p tcp --tcp-flags SYN,RST,ACK SYN,ACK -j TCPMSS --clamp-mss-to-pmtu';
 
+/** `--nowildcard` also matches a listener that is bound to no particular address. */
+const SKIP_DIVERTED = `${IS_SYN} -m addrtype ! --dst-type LOCAL -m socket --transparent --nowildcard -j RETURN`;
+
+/** Rules that the kernel accepts only if it has all that the options need. */
+export const optionsTrial = (family: Family, options: ProxyOptions): readonly string[] => [
+  proxyTrial(family, options),
+  ...(options.fitsSegments ? [FIT_SEGMENTS] : []),
+  ...(options.skipsDiverted ? [SKIP_DIVERTED] : []),
+];
+
 /** The rules of `chain`, which gets no packets of established connections. Empty where no limit needs the proxy. */
 export const proxyRules = (
   family: Family,
@@ -82,6 +92,7 @@ export const proxyRules = (
   return [
     // The proxy cannot carry a connection whose destination is translated, or one that is not tracked.
     `-A ${chain} -m conntrack --ctstate DNAT,UNTRACKED -j RETURN`,
+    ...(answersSyns && options.skipsDiverted ? [`-A ${chain} ${SKIP_DIVERTED}`] : []),
     ...proxied.flatMap((set) => {
       const { name, shape } = set;
       const match = `-m set --match-set ${name} ${shape === 'port' ? 'dst,dst' : 'dst'}`;

@@ -33,6 +33,7 @@ const CLEAR_ECHO = `iif lo ${IS_ADJUSTED} ${IS_ACK} tcp option timestamp tsecr s
 /** The proxy offers the segments of Ethernet, which may not fit into the host's link. Only the proxy answers a SYN without a window. */
 const FIT_SEGMENTS =
   'tcp flags & (syn | rst | ack) == syn | ack tcp window 0 tcp option maxseg size set rt mtu';
+const SKIP_DIVERTED = `${IS_SYN} fib daddr type != local socket transparent 1 accept`;
 
 /** The connections whose ACKs the proxy has got. The name is that of a meter, so that the agent ignores the elements. */
 const acksOf = (family: Family): string => `m_acks${family}`;
@@ -73,6 +74,7 @@ export const proxyProbe = (options: ProxyOptions): string =>
     `add rule ${OURS}_probe input ${CLEAR_ECHO}`,
     `add chain ${OURS}_probe output { type filter hook output priority 0; }`,
     ...(options.fitsSegments ? [`add rule ${OURS}_probe output ${FIT_SEGMENTS}`] : []),
+    ...(options.skipsDiverted ? [`add rule ${OURS}_probe input ${SKIP_DIVERTED}`] : []),
     declareAcks(`${OURS}_probe`, 4),
     `add rule ${OURS}_probe input ${forgetAck(4)}`,
   ].join('\n');
@@ -103,6 +105,7 @@ export const proxyRules = (
     `${late} ${CLEAR_ECHO}`,
     `${late} iif lo accept`,
     ...(open === '' ? [] : [`${late} tcp dport { ${open} } accept`]),
+    ...(options.skipsDiverted ? [`${late} ${SKIP_DIVERTED}`] : []),
     // The proxy cannot carry a connection whose destination is translated, or one that is not tracked.
     ...[early, late].map((chain) => `${chain} ct status dnat return`),
     ...FAMILIES.flatMap((family) => [
