@@ -96,6 +96,9 @@ export const probeProxy = async (
   const windowScale = scaling.trim() === '0' ? undefined : scaleOf([shared, own]);
   let options = { windowScale, fitsSegments: false, skipsDiverted: false };
   if (!(await accepts(options)).ok) return 'missing';
+  // Most kernels have both extras. Trying them together also gives each a second chance, because the result is kept for good.
+  const full = { windowScale, fitsSegments: true, skipsDiverted: true };
+  if ((await accepts(full)).ok) return full;
   for (const extra of [{ fitsSegments: true }, { skipsDiverted: true }]) {
     const better = { ...options, ...extra };
     if ((await accepts(better)).ok) options = better;

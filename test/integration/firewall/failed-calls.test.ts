@@ -42,9 +42,9 @@ exec ${programOf(name)} "$@"`;
   });
 };
 
-/** From now on a program refuses every script that contains `word`, as it does when the kernel lacks a module. */
-const lacking = (name: string, word: string): void => {
-  const refuse = `case "$script" in *'${word}'*) ${refusal('no such module')} ;; esac`;
+/** From now on a program refuses every script that contains `word`, as it does when the kernel lacks a module, or runs `instead`. */
+const lacking = (name: string, word: string, instead = refusal('no such module')): void => {
+  const refuse = `case "$script" in *'${word}'*) ${instead} ;; esac`;
   const pass = `echo "$script" | ${programOf(name)} "$@"; exit`;
   failing(name, '', '$n -gt 0', `script=$(cat); ${refuse}; ${pass}`);
 };
@@ -172,6 +172,17 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     expect(await backend.restore(limits, now())).toMatchObject([{ ok: true }]);
     expect(backend.limitations()).toEqual([]);
     expect(shown()).toMatch(/synproxy/i);
+  });
+
+  test.each([
+    ['nftables', 'nft', 'rt mtu'],
+    ['iptables', 'iptables-restore', '-m socket'],
+  ])('%s has all of its SYN proxy after %s failed once at `%s`', async (name, program, word) => {
+    const { backend, limits, shown } = flooded(name);
+    // Only the first call can make the folder, which lies beside the script.
+    lacking(program, word, `if mkdir "$0.failed" 2> /dev/null; then ${BUSY}; fi`);
+    expect(await backend.restore(limits, now())).toMatchObject([{ ok: true }]);
+    expect(shown()).toContain(word);
   });
 
   test('a SYN proxy that only the kernel refuses counts as missing, and a limit on TCP is enforced', async () => {
