@@ -169,6 +169,17 @@ const prohibited = (entry: Entry, why: Prohibition): Result<Verdict, Refusal> =>
     : ok({ kind: 'barred', entry, why });
 };
 
+/** Heights begin anew with each chain, so an earlier chain's entry says nothing about a policy of this chain with the same id. */
+const previousOf = (
+  { id, committedMs }: VerifiedUpdate,
+  { genesisMs }: AgentRules,
+  situation: Situation,
+): Entry | undefined => {
+  const previous = situation.known(id);
+  if (previous === undefined || committedMs < genesisMs) return previous;
+  return previous.committedMs < genesisMs ? undefined : previous;
+};
+
 /** Decides what to do with a verified update. */
 export const judge = (
   update: VerifiedUpdate,
@@ -178,7 +189,7 @@ export const judge = (
 ): Result<Verdict, Refusal> => {
   const { limits } = agentRules;
   const { id, ruleHash, action, rule } = update;
-  const previous = situation.known(id);
+  const previous = previousOf(update, agentRules, situation);
   const known = ok({ kind: 'known', policyId: id } as const);
   // Taking the minimum keeps a live policy from being skipped if the clock was ahead when the agent first started.
   if (update.expiresMs <= Math.min(agentRules.sinceMs, atMs)) return known;

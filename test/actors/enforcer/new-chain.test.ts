@@ -32,3 +32,19 @@ test('an allowance of the old chain does not refuse the blocks of the new one', 
   await agent.receive(updateOf(committedPolicy(ADDRESS, next)));
   expect(agent.acks().at(-1)).toBe('applied');
 });
+
+// A detector that reads the same recording with the same key causes the same ids, and other producers choose theirs.
+test.for([
+  ['the same height', 1],
+  ['a greater height', 3],
+] as const)('a policy is enforced although the old chain had its id at %s', async ([, height]) => {
+  const others = Array.from({ length: height - 1 }, (_, k) => ({ policy_id: `other-${k}` }));
+  const agent = await moved(...others, { policy_id: 'again' });
+  const update = updateOf(provenBlock(chainOf(next), policyTx({ policy_id: 'again' })));
+  await agent.receive(update);
+  await agent.receive(update);
+  expect(agent.acks().slice(height)).toEqual(['applied']);
+  await home.end();
+  const restarted = await home.begin({}, home.path, next);
+  expect(await viewsOf(restarted, ['again'])).toMatchObject([{ status: 'applied' }]);
+});
