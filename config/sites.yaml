@@ -54,7 +54,11 @@ templates:
           - { name: telemetry, actor: telemetry, config: { source: $source } }
           - { name: features, actor: features }
           - { name: ensemble, actor: ensemble, config: { name: $self } }
-          - { name: signer, actor: signer, thread: ensemble, config: { key: detector.pem } }
+          - name: signer
+            actor: signer
+            thread: ensemble
+            # A queued detection's age adds to the lag of the site's clock, and validators accept five minutes in all.
+            config: { key: detector.pem, resignAfterMs: 30000 }
       - name: enforcer
         actor: enforcer
         config:

@@ -2,10 +2,13 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { AUDIT_TOPIC } from '#proto/wire/topics.ts';
+import { config as signerConfig } from '#actors/signer/config.ts';
+import { AUDIT_TOPIC, TIMESTAMP_TOLERANCE_S } from '#proto/wire/topics.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 
-const { bus, supervise } = parse(readFileSync(path.join(ROOT, 'config/sites.yaml'), 'utf8'));
+const { bus, supervise, templates } = parse(
+  readFileSync(path.join(ROOT, 'config/sites.yaml'), 'utf8'),
+);
 
 test.for(['bus', 'feedback'])(
   'a signer at a site does not wait for room in the mailbox of %s, which fills while the center is away',
@@ -18,4 +21,11 @@ test.for(['bus', 'feedback'])(
 
 test('the bus carries the heads of the audit logs, so that each log can be verified against another', () => {
   expect(bus.topics).toHaveProperty([AUDIT_TOPIC]);
+});
+
+test('what a site has queued during an outage is still accepted if its clock is four minutes behind', () => {
+  const named = (name: string) => (child: { name: string }) => child.name === name;
+  const signer = templates.site.children.find(named('sensor')).children.find(named('signer'));
+  const { resignAfterMs } = signerConfig.parse(signer.config);
+  expect(4 * 60_000 + resignAfterMs).toBeLessThan(TIMESTAMP_TOLERANCE_S * 1000);
 });
