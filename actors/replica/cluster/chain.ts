@@ -64,8 +64,12 @@ export const prepareChain = (
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const lost = [file, pinFile(file)].find((one) => !existsSync(one));
     if (lost !== undefined && hasBegun(folderOf)) {
+      const remedy =
+        lost === file
+          ? 'move the whole data folder away to start a new chain, which needs empty Kafka topics and, with --database, an empty database'
+          : `write into it the hash that "node runtime genesis ${file}" prints, if nobody has changed that file`;
       return err(
-        `${lost} is missing, although validators have run on it: restore it, or move the whole data folder away to start a new chain`,
+        `${lost} is missing, although validators have run on it: restore it, or ${remedy}`,
       );
     }
     if (!existsSync(file)) {

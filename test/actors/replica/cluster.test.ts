@@ -129,6 +129,22 @@ test('a lost genesis is made anew only if no validator has run on it', () => {
   expect(existsSync(file)).toBe(false);
 });
 
+test('the advice for a lost pin keeps the chain, and that for a lost genesis names what lies outside the folder', () => {
+  const folder = temporaryFolder('cybermesh-chain-');
+  onTestFinished(folder.remove);
+  const file = path.join(folder.path, 'genesis.json');
+  prepareChain(folder.path);
+  mkdirSync(path.join(folder.path, 'v3/validator/replica'), { recursive: true });
+  rmSync(`${file}.sha256`);
+  expect(prepareChain(folder.path)).toMatchObject({
+    error: expect.stringContaining(`the hash that "node runtime genesis ${file}" prints`),
+  });
+  rmSync(file);
+  expect(prepareChain(folder.path)).toMatchObject({
+    error: expect.stringMatching(/new chain.*empty Kafka topics.*--database/),
+  });
+});
+
 test('the command looks for a process, and makes its key, where --set has moved it', async () => {
   const folder = temporaryFolder('cybermesh-moved-');
   onTestFinished(folder.remove);
