@@ -37,6 +37,8 @@ export type Series = {
   isHarmless?: boolean;
   /** The call at which `isPartOfPolling` last held, s. That searches all series, so its answer stands while this call is kept. */
   polledS?: number;
+  /** The calls have been moved for a clock that was set back. */
+  isMoved?: boolean;
 };
 
 export type Callbacks = {
@@ -92,11 +94,14 @@ const spreadOf = (values: readonly number[]): Spread => {
 
 /**
  * After the clock was set back, new calls would fall between the known ones, and a program would seem to poll twice as often. The known
- * calls are moved so that the step becomes one long gap, as a step ahead does.
+ * calls are moved so that the step becomes one long gap, as a step ahead does. That is done only once, because two logs with different
+ * clocks step back at every turn, and so many gaps would hide a beacon.
  */
-const followStepBack = ({ atS }: Series, { beganS, endedS, isInOrder }: Contact): void => {
+const followStepBack = (series: Series, { beganS, endedS, isInOrder }: Contact): void => {
+  const { atS, isMoved } = series;
   const newestS = atS.at(-1) ?? endedS;
-  if (!isInOrder || newestS - endedS <= LATE_MAX_S) return;
+  if (isMoved === true || !isInOrder || newestS - endedS <= LATE_MAX_S) return;
+  series.isMoved = true;
   for (const [i, known] of atS.entries()) atS[i] = known - 2 * (newestS - beganS);
 };
 
@@ -107,11 +112,12 @@ const add = (series: Series, contact: Contact): boolean => {
   const goesOn = protocol === 17 && fromPort === series.fromPort;
   series.fromPort = fromPort;
   if (goesOn || !contact.isBegun) return false;
-  followStepBack(series, contact);
   let offS = Number.POSITIVE_INFINITY;
   for (const known of series.atS) offS = Math.min(offS, Math.abs(known - beganS));
   if (offS > BETWEEN_S.min && offS < BETWEEN_S.max) series.between = (series.between ?? 0) + 1;
   if (offS < SAME_CALL_S) return false;
+  // A known call that is read again is no sign of a step.
+  followStepBack(series, contact);
   if (series.between !== undefined) series.between *= BETWEEN_KEPT_SHARE;
   // Flows arrive when they end, so they may not be in order of their start times.
   let at = series.atS.length;

@@ -69,6 +69,18 @@ test('calls before and after the clock was set back by an hour do not fall betwe
   expect(foundIn(across(10, 60))).toHaveLength(1);
 });
 
+test('calls that are read twice count once', () => {
+  expect(foundIn([...calls(14, 80), ...calls(14, 80)])).toEqual([]);
+});
+
+test('a beacon is found in two logs whose clocks differ by an hour', () => {
+  const twice = calls(30, 60, {}, 2 * HOUR_S).flatMap((one) => [
+    one,
+    { ...one, atS: one.atS - HOUR_S },
+  ]);
+  expect(foundIn(twice)).toHaveLength(1);
+});
+
 test('the calls of a table count in any order', () => {
   const rows = calls(20, 80, { closed: 'row' });
   expect(foundIn([0, 1, 2, 3].flatMap((k) => rows.filter((_, i) => i % 4 === k)))).toHaveLength(1);
