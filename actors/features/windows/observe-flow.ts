@@ -97,11 +97,18 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
   countPorts(host, sourcePort, destinationPort, protocol, second);
 };
 
-/** The DNS queries or web requests that the flow adds to the windows in which floods of them are counted. */
-const askedIn = (p: Segment, { perSecond, seconds }: Facts, requests: number): number =>
-  p.protocol === UDP && p.destinationPort === DNS
-    ? perSecond
-    : requests * Math.min(1, FINE_BUCKETS / seconds);
+/**
+ * A flow with fewer queries or requests may be its host's ordinary work. If it were weighed, a scan or a password attack by that host
+ * would be reported with the port and the address of its resolver or web server.
+ */
+const FLOOD_ASKED_MIN = 1_000;
+
+/** The DNS queries or web requests that the flow adds to the windows in which floods of them are counted, or 0 if it is no flood. */
+const askedIn = (p: Segment, { perSecond, seconds }: Facts, requests: number): number => {
+  const isDns = p.protocol === UDP && p.destinationPort === DNS;
+  const asked = isDns ? perSecond : requests * Math.min(1, FINE_BUCKETS / seconds);
+  return asked >= FLOOD_ASKED_MIN ? asked : 0;
+};
 
 /** The peer's address is at `peerAt`. */
 export const countPeer = (

@@ -168,3 +168,31 @@ test.each([
     });
   },
 );
+
+const lookUp = (scene: Scene, atS: number): void => {
+  const ends = { client: OTHER, server: SERVER, port: 53, clientPort: 4_000 + atS };
+  for (let i = 0; i < 400; i += 1) {
+    ask(scene, { ...ends, atUs: scene.beganUs + atS * 1e6 + i * 2_000 }, 40, 90);
+  }
+};
+
+const browse = (scene: Scene, atS: number): void => {
+  const line = connect(scene, OTHER, atS);
+  for (let i = 0; i < 200; i += 1) request(line);
+  line.close('client');
+};
+
+test.each([
+  ['DNS queries', lookUp],
+  ['web requests', browse],
+])('a scan keeps its port although its source also sends %s', async (_, work) => {
+  const { told } = await judged('router', (scene) => {
+    for (const atS of [0, 5, 10]) work(scene, atS);
+    for (let i = 0; i < 80; i += 1) {
+      const probe = { from: OTHER, to: address(`10.0.1.${1 + i}`), fromPort: 30_000 + i };
+      const timeUs = scene.beganUs + 5e6 + i * 125_000;
+      scene.packets.push({ ...probe, toPort: 445, protocol: TCP, flags: TCP_FLAG.syn, timeUs });
+    }
+  });
+  expect(told[0]?.payload).toMatchObject({ src_ip: '81.2.69.2', dst_ports: [445] });
+});
