@@ -15,7 +15,6 @@ import {
   isHeld,
   isLeaving,
   type PolicyView,
-  statusAt,
   viewOf,
 } from '../policies/registry.ts';
 import { entryOf } from '../store/agent-store.ts';
@@ -78,8 +77,7 @@ Reads the stores of the agents, whether or not they are running. --all includes 
       for (const entry of entries ?? []) {
         const isOpen = desired(entry, nowMs) || isHeld(entry, nowMs) || isLeaving(entry);
         if (parsed.value.options.all !== true && !isOpen) continue;
-        const view = { ...viewOf(entry), status: statusAt(entry, nowMs) };
-        all.push({ agent: actor.path, ...view, ...scopeOf(entry.rule.target) });
+        all.push({ agent: actor.path, ...viewOf(entry, nowMs), ...scopeOf(entry.rule.target) });
       }
     }
     all.sort((a, b) => b.committedMs - a.committedMs || (a.id < b.id ? -1 : 1));

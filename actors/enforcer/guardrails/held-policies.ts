@@ -8,7 +8,7 @@ import {
   codedReason,
   type Entry,
   type Registry,
-  viewOf,
+  targetsOf,
 } from '../policies/registry.ts';
 import type { Refusal } from '../proof/verification.ts';
 import { type Batch, type Fx, NO_CHANGES, type Self, type State } from '../state.ts';
@@ -41,7 +41,7 @@ export const bar = (state: State, entry: Entry, why: Cap, atMs: number): Refusal
 /** Marks a policy as held instead of enforcing it, and emits a notice that tells the operator what to do. */
 export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
   entry.status = 'held';
-  const targets = viewOf(entry).targets.join(', ');
+  const targets = targetsOf(entry).join(', ');
   const way =
     why.code === HOST_UNSEEN
       ? `it comes into force when this is fixed: ${why.reason}`

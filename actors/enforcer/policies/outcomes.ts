@@ -20,7 +20,7 @@ import {
   type Entry,
   isLeaving,
   restartIdleTime,
-  viewOf,
+  targetsOf,
 } from './registry.ts';
 import { reviewEffects } from './review.ts';
 
@@ -35,7 +35,7 @@ const READ_BACK_MS = 1000;
 const READ_BACK_PAUSE = 10;
 
 const announce = (entry: Entry, atMs: number, fx: Fx): void => {
-  const targets = viewOf(entry).targets.join(', ');
+  const targets = targetsOf(entry).join(', ');
   const ttlS = Math.round((entry.expiresMs - atMs) / MS_PER_S);
   const how = entry.reason === '' ? '' : ` (${entry.reason})`;
   const text = `${entry.rule.action} ${targets} for ${ttlS} s${how}`;
@@ -103,7 +103,7 @@ const recordRemoval = (
   entry.reason = outcome.reason === '' ? 'removed' : `removed (${outcome.reason})`;
   entry.appliedAtMs = atMs;
   end(entry, atMs, fx);
-  const text = `the policy for ${viewOf(entry).targets.join(', ')} is taken back`;
+  const text = `the policy for ${targetsOf(entry).join(', ')} is taken back`;
   fx.signal({ kind: 'notice', topic: 'policy', text });
   return ackApplied(entry, state.signer!, atMs);
 };

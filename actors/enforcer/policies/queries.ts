@@ -17,7 +17,7 @@ export const listed = (
     .filter((entry) => !message.activeOnly || inForce(entry))
     .sort((a, b) => b.committedMs - a.committedMs || (a.id < b.id ? -1 : 1))
     .slice(0, message.limit)
-    .map((entry) => ({ ...viewOf(entry), status: statusAt(entry, atMs) }));
+    .map((entry) => viewOf(entry, atMs));
   fx.reply(message.replyTo, { policies: encoder.encode(JSON.stringify(views)) });
 };
 

@@ -210,19 +210,21 @@ export const statusAt = (entry: Entry, atMs: number): EntryStatus => {
   return seemsOpen && !hasTimeLeft(entry, atMs) ? 'expired' : entry.status;
 };
 
-export const viewOf = (entry: Entry): PolicyView => {
-  const { ips = [], cidrs = [] } = entry.rule.target;
-  return {
-    id: entry.id,
-    action: entry.removedAction ?? entry.rule.action,
-    targets: [...ips, ...cidrs],
-    status: entry.status,
-    reason: entry.reason,
-    anomaly: entry.anomaly,
-    committedMs: entry.committedMs,
-    appliedAtMs: entry.appliedAtMs,
-    expiresMs: entry.expiresMs,
-    anchorHeight: entry.anchorHeight,
-    knownPackets: entry.knownPackets ?? 0,
-  };
+export const targetsOf = ({ rule }: Entry): string[] => {
+  const { ips = [], cidrs = [] } = rule.target;
+  return [...ips, ...cidrs];
 };
+
+export const viewOf = (entry: Entry, atMs: number): PolicyView => ({
+  id: entry.id,
+  action: entry.removedAction ?? entry.rule.action,
+  targets: targetsOf(entry),
+  status: statusAt(entry, atMs),
+  reason: entry.reason,
+  anomaly: entry.anomaly,
+  committedMs: entry.committedMs,
+  appliedAtMs: entry.appliedAtMs,
+  expiresMs: entry.expiresMs,
+  anchorHeight: entry.anchorHeight,
+  knownPackets: entry.knownPackets ?? 0,
+});

@@ -301,7 +301,7 @@ test('a removal with its proof is carried out once and acknowledged as done, eve
     expect(batch.remove.map((entry) => entry.id)).toEqual(['policy-1']);
     const reason = 'removed (noop)';
     expect(acks).toMatchObject([{ result: 'applied', reason, policyId: 'policy-1' }]);
-    const view = viewOf(agent.state.registry.entries.get('policy-1')!);
+    const view = viewOf(agent.state.registry.entries.get('policy-1')!, 0);
     expect(view).toMatchObject({ status: 'removed', action: 'drop' });
     expect(code(updateOf(ordered.added))).toBe('failed proof-old');
   }
