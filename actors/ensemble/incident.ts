@@ -80,9 +80,12 @@ const isHarmlessRise = (engine: Engine, subject: Subject): boolean =>
 export const isExcused = (engine: Engine, threat: Threat, subject: Subject): boolean =>
   isHarmlessRise(engine, subject) || (isDenial(threat) && subject.mayBeOutage === true);
 
+const isPresumedGuessing = (threat: Threat, subject: Subject): boolean =>
+  threat === 'brute_force' && subject.isPresumed === true;
+
 /** Whether a window is too uncertain for a drop. That also holds for the flows which recall its scores. */
 export const isDoubtful = (threat: Threat, subject: Subject): boolean =>
-  subject.isForgeable === true || (threat === 'brute_force' && subject.isPresumed === true);
+  subject.isForgeable === true || isPresumedGuessing(threat, subject);
 
 /** The engines that flagged this source. If `source` is '', the engines that flagged any part of the incident. */
 export const accusersOf = ({ accusers }: Incident, source: string): Engine[] =>
@@ -164,7 +167,7 @@ export const add = (incident: Incident, sighting: Sighting): void => {
   addName(incident.sources, subject.source);
   // A report can name only the sources that are kept, so no state is stored for the others.
   if (incident.sources.has(subject.source)) addStanding(incident, sighting);
-  if (vote.threat === 'brute_force' && subject.isPresumed === true) incident.isPresumed = true;
+  if (isPresumedGuessing(vote.threat, subject)) incident.isPresumed = true;
   addName(incident.targets, subject.target);
   addName(incident.peers, subject.peer ?? subject.target);
   for (const port of subject.ports) if (incident.ports.size < PORTS_MAX) incident.ports.add(port);
