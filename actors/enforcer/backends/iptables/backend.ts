@@ -245,14 +245,13 @@ const tryProxy = async (tools: Tools, options: ProxyOptions): Promise<Result<voi
   for (const { family, restore } of tools.families) {
     if (family === 6 && tools.lacksIpv6) continue;
     const tried = await restore(RESTORE, lateTrialScript(optionsTrial(family, options)));
-    if (tried.ok) {
-      // The kernel does not see a rule that its own transaction deletes.
-      await restore(RESTORE, removalScript('security', { jumps: [], chains: [TRIAL_CHAIN] }));
-      continue;
+    if (!tried.ok) {
+      // This is not reset before the probe, because the limitations may be asked for while it runs.
+      tools.lacksAckSets = false;
+      return tried;
     }
-    // This is not reset before the probe, because the limitations may be asked for while it runs.
-    tools.lacksAckSets = false;
-    return tried;
+    // The kernel does not see a rule that its own transaction deletes. If this removal fails, the chain does no harm: no packet reaches it.
+    await restore(RESTORE, removalScript('security', { jumps: [], chains: [TRIAL_CHAIN] }));
   }
   const made = await ipset(tools, ackSetsTrial(TRIAL_SET));
   tools.lacksAckSets = !made.ok;

@@ -220,6 +220,18 @@ export type RuleOptions = {
   readonly proxyOptions: ProxyOptions | undefined;
 };
 
+/** The SYN proxy's rules in the table `filter`. */
+const earlyProxyRules = (
+  family: Family,
+  sets: readonly SetSpec[],
+  options: ProxyOptions,
+): readonly string[] => [
+  ...proxyRules(family, sets, options, { chain: `${CHAIN}-PROXY`, answersSyns: false }),
+  ...(options.fitsSegments && sets.some(isProxied) ? [`-A ${CHAIN}-OUTPUT ${FIT_SEGMENTS}`] : []),
+  // No packet reaches this rule. The kernel translates the timestamps of proxied connections only while some rule names the proxy.
+  `-A ${CHAIN}-KEEP-PROXY ${proxyTrial(family, options)}`,
+];
+
 /**
  * Writes all of our chains anew, and the jumps into them before the rules of others, in one transaction for each address
  * family.
@@ -233,7 +245,6 @@ export const rulesScript = (
   // Another release may have left chains, and they would keep the sets that they refer to from being deleted.
   const stale = chains.filter((name) => !CHAINS.includes(name));
   const { proxyOptions } = options;
-  const proxy = { chain: `${CHAIN}-PROXY`, answersSyns: false };
   const own = sets.filter((set) => set.family === family);
   const ordered = STAGES.flatMap((stage) => own.filter((set) => stageOf(set) === stage));
   const exempt = exemptSetOf(own, family);
@@ -246,14 +257,7 @@ export const rulesScript = (
     // These come last, because a packet that passes the limit on a victim leaves the chain.
     ...ordered.flatMap((set) => victimRules(set, exempt)),
     `-A ${CHAIN}-IN-LIMIT ${talkerRule(family)}`,
-    ...(proxyOptions === undefined ? [] : proxyRules(family, own, proxyOptions, proxy)),
-    ...(proxyOptions?.fitsSegments === true && own.some(isProxied)
-      ? [`-A ${CHAIN}-OUTPUT ${FIT_SEGMENTS}`]
-      : []),
-    // No packet reaches this rule. The kernel translates the timestamps of proxied connections only while some rule names the proxy.
-    ...(proxyOptions === undefined
-      ? []
-      : [`-A ${CHAIN}-KEEP-PROXY ${proxyTrial(family, proxyOptions)}`]),
+    ...(proxyOptions === undefined ? [] : earlyProxyRules(family, own, proxyOptions)),
     ...HOOKS.flatMap((hook) => hookRules(hook, family, options, exemptMatches(own, exempt))),
     ...jumps.map((jump) => jump.replace(/^-A/, '-D')),
     ...HOOKS.map((hook) => `-I ${hook} 1 -j ${CHAIN}-${hook}`),
