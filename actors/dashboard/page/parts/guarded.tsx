@@ -16,6 +16,7 @@ let hasFallen = false;
 /** A later failure may be the browser's memory of the first. Without the node, a reload would leave only the browser's error page. */
 const loadAgainIfRepeated = (): (() => void) => {
   const left = new AbortController();
+  // A failed request needs no report: the fault is on the screen, and the node's return reloads the page.
   if (hasFallen) ask(FIRST.overview, { signal: left.signal }).then(loadAgain, () => {});
   hasFallen = true;
   return () => left.abort();
