@@ -29,11 +29,12 @@ import { ipsetLayout, refuses, SET_PREFIX } from './layout.ts';
 import { parseObserved, parseRules, parseSets, type Rules } from './listing.ts';
 import {
   lateScript,
-  lateTrialScript,
   removalScript,
   rulesScript,
-  setTrialScript,
+  setTrial,
+  type Table,
   TRIAL_CHAIN,
+  trialChainScript,
   trialScript,
 } from './script.ts';
 import {
@@ -225,18 +226,26 @@ const trySets = async (tools: Tools): Promise<Result<void, Fault>> => {
   return tried.ok ? gone : tried;
 };
 
-/** Tries the rules of a set. A second transaction deletes them, because iptables-legacy sends only a transaction's result to the kernel. */
+/** Tries rules in the kernel. A second transaction deletes them, because the kernel may see only a transaction's result. */
+const tryRules = async (
+  restore: Program,
+  table: Table,
+  rules: readonly string[],
+): ReturnType<Program> => {
+  const tried = await restore(RESTORE, trialChainScript(table, rules));
+  // If cleaning up fails, the chain does no harm: no packet reaches it.
+  if (tried.ok) await restore(RESTORE, removalScript(table, { jumps: [], chains: [TRIAL_CHAIN] }));
+  return tried;
+};
+
+/** Tries the rules of a set. */
 const trySet = async (tools: Tools, set: SetSpec): Promise<Result<void, Fault>> => {
   // The set itself may be in force. Its copy has a `t` in place of the direction, because a name must not get longer.
   const copy = { ...set, name: `${SET_PREFIX}t${set.name.slice(SET_PREFIX.length + 1)}` };
   const { restore } = tools.families[set.family === 4 ? 0 : 1];
   const made = await ipset(tools, fillScript([{ set: copy, gone: [], fresh: [] }], 0));
   const hasRules = made.ok && !(set.family === 6 && tools.lacksIpv6);
-  const tried = hasRules ? await restore(RESTORE, setTrialScript(copy)) : made;
-  // If cleaning up fails, the next rewrite deletes what is left.
-  if (hasRules && tried.ok) {
-    await restore(RESTORE, removalScript('filter', { jumps: [], chains: [TRIAL_CHAIN] }));
-  }
+  const tried = hasRules ? await tryRules(restore, 'filter', setTrial(copy)) : made;
   await ipset(tools, destroyScript([...meterNames([copy]), copy.name]));
   return tried.ok ? ok(undefined) : tried;
 };
@@ -244,14 +253,11 @@ const trySet = async (tools: Tools, set: SetSpec): Promise<Result<void, Fault>> 
 const tryProxy = async (tools: Tools, options: ProxyOptions): Promise<Result<void, Fault>> => {
   for (const { family, restore } of tools.families) {
     if (family === 6 && tools.lacksIpv6) continue;
-    const tried = await restore(RESTORE, lateTrialScript(optionsTrial(family, options)));
-    if (!tried.ok) {
-      // This is not reset before the probe, because the limitations may be asked for while it runs.
-      tools.lacksAckSets = false;
-      return tried;
-    }
-    // The kernel does not see a rule that its own transaction deletes. If this removal fails, the chain does no harm: no packet reaches it.
-    await restore(RESTORE, removalScript('security', { jumps: [], chains: [TRIAL_CHAIN] }));
+    const tried = await tryRules(restore, 'security', optionsTrial(family, options));
+    if (tried.ok) continue;
+    // This is not reset before the probe, because the limitations may be asked for while it runs.
+    tools.lacksAckSets = false;
+    return tried;
   }
   const made = await ipset(tools, ackSetsTrial(TRIAL_SET));
   tools.lacksAckSets = !made.ok;

@@ -298,27 +298,16 @@ export const lateScript = (
 
 export const TRIAL_CHAIN = `${CHAIN}-TRIAL`;
 
-/** Writes the rules of a set into a chain that no packet reaches. They jump nowhere, because our other chains may be missing. */
-export const setTrialScript = (set: SetSpec): string => {
-  const rules = [
-    ...setRules(set),
-    ...victimRules(set, undefined),
-    ...rejectRules(set.family, [set]),
-  ];
-  return [
-    '*filter',
-    `:${TRIAL_CHAIN} - [0:0]`,
-    ...rules.map((rule) =>
-      rule.replace(/^-A \S+/, `-A ${TRIAL_CHAIN}`).replace(/-j \S+-DO-\S+$/, '-j RETURN'),
-    ),
-    'COMMIT\n',
-  ].join('\n');
-};
+/** The rules of a set, without their chains. They jump nowhere, because our other chains may be missing. */
+export const setTrial = (set: SetSpec): readonly string[] =>
+  [...setRules(set), ...victimRules(set, undefined), ...rejectRules(set.family, [set])].map(
+    (rule) => rule.replace(/^-A \S+ /, '').replace(/-j \S+-DO-\S+$/, '-j RETURN'),
+  );
 
-/** Writes rules into a chain of the table `security` that no packet reaches. */
-export const lateTrialScript = (rules: readonly string[]): string =>
+/** Writes rules into a chain that no packet reaches. */
+export const trialChainScript = (table: Table, rules: readonly string[]): string =>
   [
-    '*security',
+    `*${table}`,
     `:${TRIAL_CHAIN} - [0:0]`,
     ...rules.map((rule) => `-A ${TRIAL_CHAIN} ${rule}`),
     'COMMIT\n',
