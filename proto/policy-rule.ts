@@ -224,3 +224,9 @@ export const derivedPolicyId = (
   anomalyId: string,
   crypto: Pick<Crypto, 'sha256'>,
 ): string => uuidOf(crypto.sha256(canonicalJsonBytes([rule.action, anomalyId, rule.target])));
+
+/** Returns the target's addresses and then its networks, in the order of the rule. */
+export const listedTargets = ({ target }: Pick<PolicyRule, 'target'>): string[] => [
+  ...(target.ips ?? []),
+  ...(target.cidrs ?? []),
+];

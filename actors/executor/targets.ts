@@ -2,14 +2,14 @@
 import { hex, utf8 } from '#proto/bytes.ts';
 import type { Crypto } from '#proto/crypto.ts';
 import { canonicalJson } from '#proto/json.ts';
-import type { PolicyRule } from '#proto/policy.ts';
+import { listedTargets, type PolicyRule } from '#proto/policy.ts';
 
 const NAME_CHARACTERS_MAX = 96;
 const HASH_DIGITS = 16;
 
 /** Returns the target's addresses and networks, sorted, for display and for the target's name. */
-export const targetsOf = ({ target }: Pick<PolicyRule, 'target'>): readonly string[] =>
-  [...(target.ips ?? []), ...(target.cidrs ?? [])].sort();
+export const targetsOf = (rule: Pick<PolicyRule, 'target'>): readonly string[] =>
+  listedTargets(rule).sort();
 
 /**
  * A short list of addresses is its own name. A target with other fields, or with a long list, is identified

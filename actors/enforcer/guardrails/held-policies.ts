@@ -1,6 +1,7 @@
 /** Policies that exceed the limits of this agent. They are held until a person approves them or their time is over. */
 
 import { HOST_UNSEEN } from '#proto/ack-codes.ts';
+import { listedTargets } from '#proto/policy.ts';
 import {
   allDesired,
   allHeld,
@@ -8,7 +9,6 @@ import {
   codedReason,
   type Entry,
   type Registry,
-  targetsOf,
 } from '../policies/registry.ts';
 import type { Refusal } from '../proof/verification.ts';
 import { type Batch, type Fx, NO_CHANGES, type Self, type State } from '../state.ts';
@@ -41,7 +41,7 @@ export const bar = (state: State, entry: Entry, why: Cap, atMs: number): Refusal
 /** Marks a policy as held instead of enforcing it, and emits a notice that tells the operator what to do. */
 export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
   entry.status = 'held';
-  const targets = targetsOf(entry).join(', ');
+  const targets = listedTargets(entry.rule).join(', ');
   const way =
     why.code === HOST_UNSEEN
       ? `it comes into force when this is fixed: ${why.reason}`

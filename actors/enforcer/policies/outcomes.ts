@@ -2,6 +2,7 @@
 
 import { HOST_UNSEEN, holderOf, NOT_REMOVED } from '#proto/ack-codes.ts';
 import { formatCidr } from '#proto/ip.ts';
+import { listedTargets } from '#proto/policy.ts';
 import { ackApplied, ackFailed, signAcks, type UnsignedAck } from '../acks/acks.ts';
 import { type Applied, type FaultCode, PACKET_COUNTS } from '../backends/backend.ts';
 import type { Reconciled } from '../backends/reconciliation.ts';
@@ -20,7 +21,6 @@ import {
   type Entry,
   isLeaving,
   restartIdleTime,
-  targetsOf,
 } from './registry.ts';
 import { reviewEffects } from './review.ts';
 
@@ -35,7 +35,7 @@ const READ_BACK_MS = 1000;
 const READ_BACK_PAUSE = 10;
 
 const announce = (entry: Entry, atMs: number, fx: Fx): void => {
-  const targets = targetsOf(entry).join(', ');
+  const targets = listedTargets(entry.rule).join(', ');
   const ttlS = Math.round((entry.expiresMs - atMs) / MS_PER_S);
   const how = entry.reason === '' ? '' : ` (${entry.reason})`;
   const text = `${entry.rule.action} ${targets} for ${ttlS} s${how}`;
@@ -103,7 +103,7 @@ const recordRemoval = (
   entry.reason = outcome.reason === '' ? 'removed' : `removed (${outcome.reason})`;
   entry.appliedAtMs = atMs;
   end(entry, atMs, fx);
-  const text = `the policy for ${targetsOf(entry).join(', ')} is taken back`;
+  const text = `the policy for ${listedTargets(entry.rule).join(', ')} is taken back`;
   fx.signal({ kind: 'notice', topic: 'policy', text });
   return ackApplied(entry, state.signer!, atMs);
 };

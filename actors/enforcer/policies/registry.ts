@@ -1,5 +1,5 @@
 /** The policies that an agent knows, with their status. Pure. */
-import type { PolicyRule } from '#proto/policy.ts';
+import { listedTargets, type PolicyRule } from '#proto/policy.ts';
 
 /** held: proven, beyond the caps of this agent, and not approved. */
 export type EntryStatus = 'pending' | 'applied' | 'failed' | 'held' | 'expired' | 'removed';
@@ -210,15 +210,10 @@ export const statusAt = (entry: Entry, atMs: number): EntryStatus => {
   return seemsOpen && !hasTimeLeft(entry, atMs) ? 'expired' : entry.status;
 };
 
-export const targetsOf = ({ rule }: Entry): string[] => {
-  const { ips = [], cidrs = [] } = rule.target;
-  return [...ips, ...cidrs];
-};
-
 export const viewOf = (entry: Entry, atMs: number): PolicyView => ({
   id: entry.id,
   action: entry.removedAction ?? entry.rule.action,
-  targets: targetsOf(entry),
+  targets: listedTargets(entry.rule),
   status: statusAt(entry, atMs),
   reason: entry.reason,
   anomaly: entry.anomaly,

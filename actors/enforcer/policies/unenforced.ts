@@ -1,5 +1,7 @@
 /** Tells `status` which committed policies this agent does not enforce, and why. */
+
 import { holderOf, isOfBadCopy } from '#proto/ack-codes.ts';
+import { listedTargets } from '#proto/policy.ts';
 import { firstOf, plain } from '#proto/text.ts';
 import type { Refusal, VerifiedUpdate } from '../proof/verification.ts';
 import type { Fx, State } from '../state.ts';
@@ -27,8 +29,7 @@ const unenforcedOf = (entry: Entry): Unenforced | undefined => {
 };
 
 const lineOf = ({ how, id, rule, reason }: Unenforced): string => {
-  const targets = [...(rule.target.ips ?? []), ...(rule.target.cidrs ?? [])];
-  const what = `${rule.action} ${firstOf(targets, TARGETS_SHOWN)}`;
+  const what = `${rule.action} ${firstOf(listedTargets(rule), TARGETS_SHOWN)}`;
   return plain(`${how} ${id}: ${what} (${reason})`, LINE_MAX);
 };
 
