@@ -45,6 +45,7 @@ import {
   type Entry,
   expired,
   lapsed,
+  moveToHistory,
   newRegistry,
   restartIdleTime,
 } from './policies/registry.ts';
@@ -88,7 +89,7 @@ const opened = (
   state.registry = newRegistry(message.entries);
   for (const entry of message.entries) restartIdleTime(entry);
   // What has to be saved waits for the first tick. On a full disk, a write would end the agent before it has restored its firewall.
-  archive(state.registry, atMs, Number.POSITIVE_INFINITY);
+  moveToHistory(state.registry, atMs);
   state.admissions = newHistory(message.admitted, atMs);
   state.signer = { pair, instance: config.instance, crypto };
   state.host = message.host;

@@ -178,15 +178,8 @@ export const knownOf = (registry: Registry, id: string, atMs: number): Entry | u
   return registry.entries.get(id) ?? (ended && ended.expiresMs > atMs ? ended : undefined);
 };
 
-/**
- * Moves policies to the history once they cannot come back, because any proof of them would be refused as expired. Returns the ids
- * for which the history has no room, and which the store must delete.
- */
-export const archive = (
-  { entries, history }: Registry,
-  atMs: number,
-  historyMax = HISTORY_MAX,
-): readonly string[] => {
+/** Moves policies to the history once they cannot come back, because any proof of them would be refused as expired. */
+export const moveToHistory = ({ entries, history }: Registry, atMs: number): void => {
   const ended = [...entries.values()]
     .filter(
       (entry) => !inForce(entry) && entry.expiresMs <= atMs - MINUTE_MS && !hasLapsed(entry, atMs),
@@ -197,7 +190,13 @@ export const archive = (
     history.delete(entry.id);
     history.set(entry.id, entry);
   }
-  const excess = Math.max(0, history.size - historyMax);
+};
+
+/** Moves ended policies to the history and trims it. Returns the ids for which it has no room, and which the store must delete. */
+export const archive = (registry: Registry, atMs: number): readonly string[] => {
+  moveToHistory(registry, atMs);
+  const { entries, history } = registry;
+  const excess = Math.max(0, history.size - HISTORY_MAX);
   const oldest = history.keys().take(excess).toArray();
   for (const id of oldest) history.delete(id);
   // A new policy that uses an id again has taken over its row in the store.
