@@ -1,6 +1,8 @@
 /** The allowance that keeps an expected incident from leading to a policy again. */
+
 import { isGroup } from './group-address.ts';
 import { formatIp, parseIp } from './ip.ts';
+import { isDenial } from './threats.ts';
 
 type Reported = { readonly type: string; readonly srcIp: string; readonly dstIp: string };
 
@@ -29,8 +31,7 @@ export const allowanceFor = (
   site: string,
 ): Allowance | undefined => {
   const [source, target] = [hostIn(srcIp), hostIn(dstIp)];
-  const isFlood = type === 'dos' || type === 'ddos';
-  const isVictim = isFlood && source === undefined;
+  const isVictim = isDenial(type) && source === undefined;
   const address = isVictim ? target : type === 'malware_c2' ? (target ?? source) : source;
   if (address === undefined) return undefined;
   const cost = isVictim ? `; no flood against ${address} is limited then` : '';

@@ -33,6 +33,10 @@ export const THREAT_INDEX: { readonly [T in Threat]: number } = {
 export const isThreat = (text: string): text is Threat =>
   (THREATS as readonly string[]).includes(text);
 
+/** Whether a threat is a denial of service, from one source or from many. */
+export const isDenial = (threat: string | undefined): boolean =>
+  threat === 'dos' || threat === 'ddos';
+
 /** Creates a matrix of `subjects` rows, filled with NaN (the engine abstains). */
 export const newScores = (subjects: number): Float32Array<ArrayBuffer> =>
   new Float32Array(subjects * THREAT_COUNT).fill(Number.NaN);

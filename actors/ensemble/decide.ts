@@ -2,14 +2,14 @@
 import type { Crypto } from '#proto/crypto.ts';
 import { F, FLOW, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
-import { scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
+import { isDenial, scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
 import { type AttackVector, countedSubject, plainVector, vectorsIn } from './attack-vectors.ts';
 import { clockMsOf, type Pending, type Verdict } from './batches.ts';
 import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
 import { type Finding, findingAt } from './findings.ts';
 import { type Growth, grown, postpone } from './growth.ts';
-import { isDenial, isDoubtful, isExcused } from './incident.ts';
+import { isDoubtful, isExcused } from './incident.ts';
 import { type Incidents, isFlooding, sight } from './incidents.ts';
 import { continuesFlood } from './lasting-floods.ts';
 import { ENGINES, type Engine } from './protocol.ts';

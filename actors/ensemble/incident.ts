@@ -1,5 +1,5 @@
 /** What is known of one attack, and whether that is enough to drop its source. */
-import type { Threat } from '#proto/threats.ts';
+import { isDenial, type Threat } from '#proto/threats.ts';
 import type { AttackVector } from './attack-vectors.ts';
 import { addFlow, addWindow, type Counted, newCounted } from './counts.ts';
 import { beganWithin } from './density.ts';
@@ -69,8 +69,6 @@ export const ACCUSERS_MIN = 2;
  * Only a rule knows how much is too much, and only from the score at which it reports by itself.
  */
 const FLOOD_RULE_FROM = 0.9;
-
-export const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
 
 /** In a server's window, `math` sees only that the traffic has risen. That is no evidence against a client while the server copes. */
 const isHarmlessRise = (engine: Engine, subject: Subject): boolean =>

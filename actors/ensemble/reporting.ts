@@ -2,9 +2,10 @@
  * When an incident is reported. The first report comes when it has enough sightings. Later ones cite that, and come when the attack
  * needs another policy, or has become much larger or more severe.
  */
+import { isDenial } from '#proto/threats.ts';
 import type { EnsembleConfig } from './config.ts';
 import { countsOf } from './counts.ts';
-import { hasDroppable, type Incident, isDenial, type Sighting } from './incident.ts';
+import { hasDroppable, type Incident, type Sighting } from './incident.ts';
 import { limitFor, type RateLimits } from './rate-limits.ts';
 
 /** One step only means ten times the volume, which is reported as growth. Two mean a change, such as a successful exploit. */

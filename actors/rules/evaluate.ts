@@ -10,7 +10,7 @@ import {
 } from '#proto/flow-batch.ts';
 import { type HomeNetworks, homeNetworksIn, type WithHome } from '#proto/home-networks.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
-import { newScores, scoreAt, setScore, type Threat } from '#proto/threats.ts';
+import { isDenial, newScores, scoreAt, setScore, type Threat } from '#proto/threats.ts';
 import { isSaid } from './statistics.ts';
 import type { FlowRule, RuleSet, WindowRule } from './table.ts';
 import { newTally, type Tally, tally } from './tally.ts';
@@ -86,7 +86,7 @@ const isOfSource = (rule: WindowRule | FlowRule): boolean =>
  * ordinary statistic says nothing about an anomaly in another. Such scores would outvote `math`.
  */
 const canAcquit = (rule: WindowRule | FlowRule): boolean =>
-  'windowMs' in rule ? rule.threat === 'dos' || rule.threat === 'ddos' : rule.threat !== 'anomaly';
+  'windowMs' in rule ? isDenial(rule.threat) : rule.threat !== 'anomaly';
 
 const note = (
   judgement: Judgement,

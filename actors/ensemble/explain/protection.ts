@@ -1,5 +1,7 @@
 /** Whether an order to block the source of an incident would be refused. */
+
 import { contains, parseIp, parseNetwork } from '#proto/ip.ts';
+import { isDenial } from '#proto/threats.ts';
 import type { Known } from './known.ts';
 
 const covers = (networks: readonly string[] | undefined, text: string): boolean => {
@@ -18,7 +20,7 @@ const refusalsOf = ({ anomaly, policy }: Known): readonly string[] => {
     return isOfSource ? (policy.acks ?? []).map(({ code }) => code) : [];
   }
   const { type, chain } = anomaly ?? {};
-  const isLimited = (type === 'dos' || type === 'ddos') && chain?.payload?.spoofable === true;
+  const isLimited = isDenial(type) && chain?.payload?.spoofable === true;
   return type === 'malware_c2' || isLimited ? [] : [chain?.suppressed ?? ''];
 };
 

@@ -1,8 +1,10 @@
 /** Floods that stay on one link. They pass no router, and an IP firewall does not see ARP at all. */
+
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { isGroup } from '#proto/group-address.ts';
 import { parseIp } from '#proto/ip.ts';
 import { DHCP_SERVER } from '#proto/service-ports.ts';
+import { isDenial } from '#proto/threats.ts';
 import { statisticOf } from '../vote.ts';
 
 /** The names of the statistics that exceeded a rule's limit. */
@@ -20,7 +22,7 @@ export const isDhcpFlood = ({ dst_ip, protocol, dst_ports }: AnomalyPayload): bo
 
 /** ARP, DHCP and router advertisements are broadcast or multicast. */
 export const isStorm = (payload: AnomalyPayload): boolean => {
-  if (payload.type !== 'dos' && payload.type !== 'ddos') return false;
+  if (!isDenial(payload.type)) return false;
   const target = parseIp(payload.dst_ip);
   return isArpStorm(payload) || (target !== undefined && isGroup(target));
 };

@@ -1,5 +1,7 @@
 /** Which packets of an attack a policy applies to, by its addresses, direction, ports and protocols. */
+
 import { type Address, contains, parseNetwork } from '#proto/ip.ts';
+import { isDenial } from '#proto/threats.ts';
 
 export type Aimed = {
   readonly action: string;
@@ -22,7 +24,6 @@ type Ends = {
 /** narrow: only some ports or protocols. The list of reports names neither, so they may or may not be those of the attack. */
 export type Reach = (ends: Ends) => 'whole' | 'narrow' | 'none';
 
-const FLOODS = ['dos', 'ddos'];
 const EVERY_PROTOCOL = /^(?:all|any|\*)$/i;
 
 /** Parses the targets once, because each policy is compared with hundreds of attacks. */
@@ -37,7 +38,7 @@ export const reachOf = (policy: Aimed): Reach => {
   const width = ports.length === 0 && hasAllProtocols ? 'whole' : 'narrow';
   return ({ type, source, destination }) => {
     // A limit on a victim shields it from floods. A derived one has the ports of the flood, and other ports get their own.
-    const isShield = action === 'rate_limit' && FLOODS.includes(type) && names(destination);
+    const isShield = action === 'rate_limit' && isDenial(type) && names(destination);
     if (isShield) return anomaly === '' ? width : 'whole';
     const isFrom = direction !== 'egress' && names(source);
     const isTo = direction !== 'ingress' && names(destination);
