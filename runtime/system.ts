@@ -35,6 +35,7 @@ import { ProgramTells } from './system/program-tells.ts';
 import { openRecord } from './system/record.ts';
 import type { Stopped, System } from './system/running-system.ts';
 import { hurried, STOP_MS, shutDown } from './system/shutdown.ts';
+import { isAlive } from './system/stopping.ts';
 import { Supervision } from './system/supervision.ts';
 import type { CrashOutcome, ThreadEvent } from './system/thread.ts';
 import type { End, Thread, ThreadExit } from './system/threads.ts';
@@ -317,12 +318,13 @@ class Running {
     this.population.bury(thread.index, exit.why);
     this.guests.bury(thread.index);
     this.watchdog.sweep();
-    const inside = this.population
-      .residents(thread.index)
-      .filter((m) => m.state === 'running' || m.state === 'starting');
+    const inside = this.population.residents(thread.index).filter(isAlive);
     const known = this.reported.get(thread.index);
     this.reported.delete(thread.index);
-    if (exit.why === 'asked' || inside.length === 0) return;
+    // An actor may have finished its start after the end of its thread was asked for. One that is still starting fails by itself.
+    const late = inside.filter((m) => m.state === 'running' && !this.supervision.halted);
+    if (exit.why === 'asked') return this.supervision.died(late, 'crash', 'its thread was ended');
+    if (inside.length === 0) return;
     if (known === undefined) {
       const atMs = unixMs();
       const { crash, dump } = deathOf(exit, inside, inHand, atMs);

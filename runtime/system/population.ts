@@ -275,6 +275,7 @@ export class Population {
     const work = Promise.all([...laid, thread.control.open(index)]);
     await whileAlive(thread, work, `${path}: start`, START_DEADLINE_MS);
     if (member.state !== 'starting') return false;
+    if (!thread.alive()) throw new Error(`${path}: its thread was ended while it started`);
     member.state = 'running';
     if (!this.protocols.has(index)) void this.ask(thread, [member]).catch(() => {}); // The thread has ended.
     if (isHere) this.register.begin(index);
