@@ -53,6 +53,8 @@ export type Store = {
   ): Statement<Params, Row>;
   /** Runs `body` atomically: an exception rolls back and is rethrown. Transactions cannot be nested or async. */
   transaction<T>(body: () => T): T;
+  /** Parses JSON that was read from this store. SQLite does not notice damage within a value, so this throws StoreError for it. */
+  json<T>(text: string): T;
   /** Checkpoints the write-ahead log and closes the file. Closing twice is harmless. */
   close(): void;
 };
@@ -127,7 +129,7 @@ const openFile = (path: string): DatabaseSync => {
 const SQLITE_NOTADB = 26;
 
 /** SQLite reports a page that the disk did not deliver as a bad one, so the file may be intact. */
-const damaged = (path: string, reason: string): StoreError => {
+export const damagedStore = (path: string, reason: string): StoreError => {
   const cause = 'the file is damaged, or the disk failed to read it';
   const remedy =
     'if the error persists on a sound disk, stop the node and move it away, after reading what is lost with it (docs/recovery.md#a-store-is-damaged)';
@@ -155,7 +157,7 @@ export const openingFault = (cause: unknown, path: string, otherwise: StoreError
   if (fault instanceof DiskRefusal || fault instanceof StoreError) return fault;
   // Other failures, such as a lock, may pass, so they must not lead anybody to give the file up.
   if (isBadPage(fault) || sqliteCode(fault) === SQLITE_NOTADB)
-    return damaged(path, reasonOf(fault));
+    return damagedStore(path, reasonOf(fault));
   if (isReadOnly(fault, path)) return unwritable(path);
   const denied = [path, `${path}-wal`, `${path}-shm`].find(isDenied);
   if (denied === undefined) return new StoreError(otherwise, path, reasonOf(fault));
@@ -182,7 +184,7 @@ const prepareFile = (
       const verdictOf = () => confirmed(db, () => db.prepare(check).get()?.quick_check);
       // The check also reports a single failed read as damage, so a bad result is checked again.
       const verdict = verdictOf() === 'ok' ? 'ok' : verdictOf();
-      if (verdict !== 'ok') throw damaged(path, `integrity check: ${verdict}`);
+      if (verdict !== 'ok') throw damagedStore(path, `integrity check: ${verdict}`);
     }
   } catch (cause) {
     throw openingFault(cause, path, 'damaged');
@@ -252,6 +254,13 @@ const storeOf = (db: DatabaseSync, path: string): Store => ({
   statement: <Params extends readonly StoreValue[], Row extends object>(sql: string) =>
     statementOf<Params, Row>(db, db.prepare(sql), path),
   transaction: (body) => written(path, () => inTransaction(db, body)),
+  json: (text) => {
+    try {
+      return JSON.parse(text);
+    } catch {
+      throw damagedStore(path, 'a stored value is not JSON');
+    }
+  },
   close: () => {
     if (db.isOpen) db.close();
   },

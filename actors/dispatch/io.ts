@@ -34,7 +34,7 @@ export const io: Io<DispatchConfig, Self, Commands> = (config, port) => {
   );
   const progress = (): Progress => {
     const row = load.get();
-    return row === undefined ? { height: 0, done: [] } : (JSON.parse(row.json) as Progress);
+    return row === undefined ? { height: 0, done: [] } : store.json<Progress>(row.json);
   };
   return {
     commands: {

@@ -56,7 +56,7 @@ export const anomalyWriter = (
     for (const id of new Set([...anomalies, ...changes.early].map((one) => one.id))) {
       const row = ended.get(id);
       if (row === undefined) continue;
-      if (row.state !== 'COMMITTED' && commitLate(JSON.parse(row.body) as Anomaly, atMs)) {
+      if (row.state !== 'COMMITTED' && commitLate(store.json<Anomaly>(row.body), atMs)) {
         committedLate.push(id);
       }
       early.forget(id);

@@ -13,7 +13,7 @@ export const EARLY_REPORTS_TABLE = `
 /** Some anomalies never arrive, so a report is dropped after this many newer ones. */
 const REPORTS_MAX = 1_000_000;
 
-export const openEarlyReports = (store: Pick<Store, 'statement'>) => {
+export const openEarlyReports = (store: Pick<Store, 'statement' | 'json'>) => {
   const add = store.statement<[string, string]>('INSERT INTO early_reports VALUES (NULL, ?, ?)');
   const remove = store.statement<[string]>('DELETE FROM early_reports WHERE anomaly = ?');
   const trim = store.statement<[number]>(
@@ -33,7 +33,7 @@ export const openEarlyReports = (store: Pick<Store, 'statement'>) => {
       [...anomalies].flatMap((anomaly) =>
         read
           .all(anomaly.id)
-          .map(({ body }) => ({ id: anomaly.id, word: JSON.parse(body) as Report }))
+          .map(({ body }) => ({ id: anomaly.id, word: store.json<Report>(body) }))
           .filter(({ word }) => !hasCounted(anomaly, word)),
       ),
   };

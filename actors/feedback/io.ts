@@ -49,7 +49,8 @@ const encoder = new TextEncoder();
 
 type Body = { readonly body: string };
 
-const parsed = <T>(rows: readonly Body[]): T[] => rows.map((row) => JSON.parse(row.body) as T);
+const parsed = <T>(store: Store, rows: readonly Body[]): T[] =>
+  rows.map((row) => store.json<T>(row.body));
 
 /**
  * Memory forgets policies, so a track may lack the height or the acknowledgement that is stored. Both are kept. The function
@@ -63,7 +64,7 @@ const policyWriter = (store: Store) => {
   );
   return (track: PolicyTrack): Missed['acks'] => {
     const { id } = track;
-    const [stored = track] = parsed<PolicyTrack>(read.all(id));
+    const [stored = track] = parsed<PolicyTrack>(store, read.all(id));
     const [height, acked] = [track.height || stored.height, track.acked || stored.acked];
     write.run(id, acked, JSON.stringify({ ...track, height, acked }));
     return acked === track.acked ? [] : [{ id, acked }];
@@ -137,12 +138,12 @@ const reader = (
      ORDER BY ${POLICY_HEIGHT} DESC LIMIT ?`,
   );
   return () => {
-    const recent = parsed<HeightWords>(heights.all(HEIGHTS_MAX));
+    const recent = parsed<HeightWords>(store, heights.all(HEIGHTS_MAX));
     const kept = new Set(recent.map((entry) => entry.height));
-    const anomalies = parsed<Anomaly>(open.all());
+    const anomalies = parsed<Anomaly>(store, open.all());
     const oldest = recent.at(-1)?.height ?? 0;
     const older = unanswered.all(oldest, EARLY_MAX).reverse();
-    const tracks = parsed<PolicyTrack>([...older, ...policies.all(oldest)]);
+    const tracks = parsed<PolicyTrack>(store, [...older, ...policies.all(oldest)]);
     const marked = HEARD.map((topic) => [topic, marks.of(TOPICS[topic])] as const);
     return {
       bookmarks: Object.fromEntries(marked) as Record<HeardTopic, Bookmark>,
@@ -171,7 +172,7 @@ const finder = (store: Store, judgements: Judgements, calibrator: Calibrator) =>
   return (id: string): Uint8Array | undefined => {
     const row = one.get(id);
     if (row === undefined) return undefined;
-    const view = judged(JSON.parse(row.body) as Anomaly, judgements);
+    const view = judged(store.json<Anomaly>(row.body), judgements);
     const calibration = calibrator.bandOf(view.type, view.confidence);
     return encoder.encode(JSON.stringify({ ...view, calibration }));
   };
@@ -179,11 +180,11 @@ const finder = (store: Store, judgements: Judgements, calibrator: Calibrator) =>
 
 type List = Commands['list'];
 const lister =
-  (listing: Listing, judgements: Judgements) =>
+  (store: Store, listing: Listing, judgements: Judgements) =>
   ({ state, severityMin, before, beforeId = '', limit }: List) => {
     const selection = { severityMin, before, beforeId, limit: Math.min(limit, LIST_MAX) };
     const { found, total } = listing.newest({ ...selection, states: state === '' ? [] : [state] });
-    const views = parsed<Anomaly>(found).map((anomaly) => judged(anomaly, judgements));
+    const views = parsed<Anomaly>(store, found).map((anomaly) => judged(anomaly, judgements));
     return { anomalies: encoder.encode(JSON.stringify(views)), total };
   };
 
@@ -202,7 +203,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   const load = reader(store, marks, early, listing, config);
   const judgements = openJudgements(store);
   const changes = openChanges(store);
-  const list = lister(listing, judgements);
+  const list = lister(store, listing, judgements);
   const calibrator = openCalibrator(store);
   const find = finder(store, judgements, calibrator);
   const acks = store.statement<[string, number], Body>(
@@ -242,7 +243,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
         });
       },
       acks: ({ policy, replyTo }) => {
-        const words = parsed<AgentWord>(acks.all(policy, ACKS_MAX));
+        const words = parsed<AgentWord>(store, acks.all(policy, ACKS_MAX));
         deliver({ kind: 'acked', replyTo, acks: encoder.encode(JSON.stringify(words)) });
       },
       count: ({ replyTo }) => deliver({ kind: 'counted', replyTo, counts: listing.counts() }),

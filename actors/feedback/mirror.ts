@@ -195,7 +195,7 @@ const catchUp = async (mirror: Mirror, isClosed: () => boolean): Promise<number>
   for (;;) {
     const due = queries.next.all(BATCH);
     if (due.length === 0 || (due.length === BATCH && isClosed())) return written;
-    const anomalies = due.map(({ body }) => JSON.parse(body) as Anomaly);
+    const anomalies = due.map(({ body }) => store.json<Anomaly>(body));
     await writeAnomalies(mirror, anomalies);
     await writeHours(mirror, anomalies);
     const ours = markIn(mirror);

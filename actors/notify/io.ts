@@ -1,7 +1,7 @@
 /** The I/O of the notify actor: the channels, and one SQLite file that is written before anything is sent. */
 import { join } from 'node:path';
 import { readGenesis } from '#native/genesis-file.ts';
-import { openStore, type Store } from '#native/store.ts';
+import { damagedStore, openStore, type Store } from '#native/store.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Io } from '#runtime/actor.ts';
 import {
@@ -57,10 +57,13 @@ const writer = (store: Store, marks: Bookmarks) => {
 
 type Row = { readonly shelf: Shelf; readonly key: string; readonly body: string };
 
-const load = (store: Store): Kept => {
+const load = (store: Store, file: string): Kept => {
   const kept = newKept();
   const rows = store.statement<[], Row>('SELECT shelf, key, body FROM kept ORDER BY place');
-  for (const { shelf, key, body } of rows.all()) kept[shelf].set(key, JSON.parse(body));
+  for (const { shelf, key, body } of rows.all()) {
+    if (!Object.hasOwn(kept, shelf)) throw damagedStore(file, 'a row belongs to no shelf');
+    kept[shelf].set(key, store.json<never>(body));
+  }
   return kept;
 };
 
@@ -70,7 +73,8 @@ const bookmarksIn = (marks: Bookmarks): Opened['bookmarks'] => {
 };
 
 export const io: Io<NotifyConfig, Self, Commands> = async (config, port) => {
-  const store = openStore(join(port.dataDir, 'notify.sqlite'), { migrations: MIGRATIONS });
+  const file = join(port.dataDir, 'notify.sqlite');
+  const store = openStore(file, { migrations: MIGRATIONS });
   const genesis = readGenesis(port.node.genesis);
   const marks = bookmarks(store);
   const save = writer(store, marks);
@@ -84,7 +88,12 @@ export const io: Io<NotifyConfig, Self, Commands> = async (config, port) => {
   return {
     commands: {
       open: () => {
-        deliver({ kind: 'opened', genesis, bookmarks: bookmarksIn(marks), kept: load(store) });
+        deliver({
+          kind: 'opened',
+          genesis,
+          bookmarks: bookmarksIn(marks),
+          kept: load(store, file),
+        });
       },
       rewind: marks.rewind,
       save: ({ changes, records, seq }) => {

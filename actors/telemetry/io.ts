@@ -25,7 +25,7 @@ const positionStore = (dataDir: string) => {
   const read = store.statement<[], { value: string }>('SELECT value FROM position WHERE id = 1');
   const write = store.statement<[string]>('INSERT OR REPLACE INTO position VALUES (1, ?)');
   return {
-    load: (): Position | undefined => parsePosition(read.get()?.value),
+    load: (): Position | undefined => parsePosition(store.json(read.get()?.value ?? 'null')),
     save: (position: Position): void => {
       write.run(JSON.stringify(position));
     },

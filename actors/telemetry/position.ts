@@ -31,9 +31,8 @@ export type Run = Position['run'];
 /** The attributes that identify a file. */
 type Stamp = Position['done'][number];
 
-export const parsePosition = (text: string | undefined): Position | undefined => {
-  if (text === undefined) return undefined;
-  const parsed = schema.safeParse(JSON.parse(text));
+export const parsePosition = (stored: unknown): Position | undefined => {
+  const parsed = schema.safeParse(stored);
   return parsed.success ? parsed.data : undefined;
 };
 

@@ -40,12 +40,12 @@ type Row = {
 
 export type EmbeddedLog = ReturnType<typeof openLog>;
 
-const recordOf = (row: Row): BusRecord => ({
+const recordOf = (store: Store, row: Row): BusRecord => ({
   partition: row.part,
   offset: row.offset,
   timestampMs: row.at_ms,
   key: row.key,
-  headers: JSON.parse(row.headers),
+  headers: store.json(row.headers),
   value: row.value,
 });
 
@@ -61,7 +61,7 @@ const readingOf = (store: Store) => {
   return function* (topic: string, from: readonly BusPosition[], limit: number) {
     const found = from.flatMap(({ partition, offset }) => ids.all(topic, partition, offset, limit));
     const oldest = found.sort((a, b) => a.id - b.id).slice(0, limit);
-    for (const { id } of oldest) yield recordOf(row.get(id)!);
+    for (const { id } of oldest) yield recordOf(store, row.get(id)!);
   };
 };
 

@@ -31,7 +31,7 @@ export const stored = (dataDir: string, actor: ActorView): readonly Entry[] | un
     db = new DatabaseSync(file, { readOnly: true, timeout: 5000 });
     const rows = db.prepare('SELECT id, body, digest FROM policies').all();
     return rows.map((row) =>
-      entryOf({ id: String(row.id), body: String(row.body), digest: String(row.digest) }),
+      entryOf(file, { id: String(row.id), body: String(row.body), digest: String(row.digest) }),
     );
   } catch (cause) {
     throw openingFault(cause, file, 'unreadable');

@@ -4,7 +4,7 @@
  * other: an agent that loses it starts anew.
  */
 import { crypto } from '#native/crypto.ts';
-import { openStore, type Store } from '#native/store.ts';
+import { damagedStore, openStore, type Store } from '#native/store.ts';
 import { hex, utf8Lent } from '#proto/bytes.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { bookmarks, LAST_READ_TABLE, READ_MARKS_TABLE } from '#runtime/bus/read-marks.ts';
@@ -44,9 +44,9 @@ const digestOf = (body: string): string => hex(crypto.sha256(utf8Lent(body)));
 type Row = { readonly id: string; readonly body: string; readonly digest: string };
 
 /** Throws if the checksum differs, because a corrupt row must neither become a firewall rule nor be ignored. */
-export const entryOf = (row: Row): Entry => {
+export const entryOf = (file: string, row: Row): Entry => {
   if (digestOf(row.body) !== row.digest) {
-    throw new Error(`policy ${row.id} in the agent's store is damaged: its checksum differs`);
+    throw damagedStore(file, `policy ${row.id} is damaged: its checksum differs`);
   }
   // Rows written by an older release may lack `turn` and `height`.
   return { turn: 0, height: 0, ...(JSON.parse(row.body) as Omit<Entry, 'turn' | 'height'>) };
@@ -60,7 +60,7 @@ const beginning = (store: Store, nowMs: number): number => {
 };
 
 /** The map from policy id to row is kept in memory instead of in an index on disk. */
-const policyRows = (store: Store) => {
+const policyRows = (store: Store, file: string) => {
   const known = store.statement<[], { id: string; seq: number }>(
     'SELECT id, seq FROM policies ORDER BY seq',
   );
@@ -72,7 +72,7 @@ const policyRows = (store: Store) => {
   );
   const drop = store.statement<[number]>('DELETE FROM policies WHERE seq = ?');
   return {
-    all: (): readonly Entry[] => all.all().map(entryOf),
+    all: (): readonly Entry[] => all.all().map((row) => entryOf(file, row)),
     /** Must run in a transaction. If that fails, the policy keeps its row number, and its next `put` writes the row. */
     put: (entry: Entry): void => {
       const body = JSON.stringify(entry);
@@ -95,7 +95,7 @@ const policyRows = (store: Store) => {
 /** Throws StoreError if the file cannot be opened. */
 export const openDisk = (file: string, log: Log) => {
   const store = openStore(file, { migrations: MIGRATIONS });
-  const policies = policyRows(store);
+  const policies = policyRows(store, file);
   const outbox = store.statement<[], { id: string; policy: string; body: Uint8Array }>(
     'SELECT id, policy, body FROM outbox ORDER BY seq',
   );

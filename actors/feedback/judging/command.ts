@@ -64,7 +64,7 @@ const allowing = (
   const row = store
     .statement<[string], { readonly body: string }>('SELECT body FROM anomalies WHERE id = ?')
     .get(id);
-  return row && allowanceFor(JSON.parse(row.body) as Anomaly, siteWords(file, sets));
+  return row && allowanceFor(store.json<Anomaly>(row.body), siteWords(file, sets));
 };
 
 const tell = (io: CliIo, id: string, judgement: Judgement, allow: Allowance | undefined): void => {

@@ -30,7 +30,12 @@ test('a source begins with its first file, and with an epoch that follows those 
 });
 
 test('an interrupted source goes on with the file that was not finished, under a new epoch', () => {
-  const again = nextPosition(parsePosition(JSON.stringify(second)), SOURCE, FILES, RUN_2);
+  const again = nextPosition(
+    parsePosition(JSON.parse(JSON.stringify(second))),
+    SOURCE,
+    FILES,
+    RUN_2,
+  );
   expect(again).toMatchObject({ epoch: EPOCH + 8, complete: false, run: RUN_2 });
   expect(again.done.map(({ name }) => name)).toEqual(['a.pcap']);
 });
@@ -96,7 +101,7 @@ test('an epoch is never used twice', () => {
 const TABLE = 'postgres:db:5432/lab flows id';
 const begun = nextPosition(undefined, TABLE, [], RUN_1);
 const segment = afterSegment(begun, { after: '250000', rows: 250_000 }, false);
-const kept = (position: typeof begun) => parsePosition(JSON.stringify(position));
+const kept = (position: typeof begun) => parsePosition(JSON.parse(JSON.stringify(position)));
 
 test('a table goes on behind its last segment, under a new epoch, whoever reads it next', () => {
   for (const run of [RUN_1, RUN_3]) {
