@@ -36,6 +36,10 @@ export const keyFile = (dataDir: string, key: string): string =>
 /** The file that pins the hash of a locally created genesis file. */
 export const pinFile = (genesisFile: string): string => `${genesisFile}.sha256`;
 
+/** A lost pin can be made again from the genesis, so it needs no new chain. */
+export const pinRemedy = (genesisFile: string): string =>
+  `write into it the hash that "node runtime genesis ${genesisFile}" prints, if nobody has changed that file`;
+
 /** Reads the key pair from its file under <dataDir>/keys, and creates it if it does not exist. */
 export const keyOf = (dataDir: string, key: string): KeyPair => keyPairIn(keyFile(dataDir, key));
 
@@ -109,9 +113,11 @@ const create = (view: TopologyView): Result<Prepared, string> => {
     if (genesis.ok) pin(file, genesis.value);
   }
   if (existsSync(file) !== existsSync(pinFile(file))) {
-    const missing = existsSync(file) ? pinFile(file) : file;
+    const [missing, remedy] = existsSync(file)
+      ? [pinFile(file), pinRemedy(file)]
+      : [file, 'start a new chain (docs/recovery.md#a-new-chain)'];
     return err(
-      `${missing} is missing, although the other file of its pair exists: restore it, or start a new chain (docs/recovery.md#a-new-chain)`,
+      `${missing} is missing, although the other file of its pair exists: restore it, or ${remedy}`,
     );
   }
   if (!existsSync(file)) {

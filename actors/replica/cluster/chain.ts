@@ -14,7 +14,7 @@ import {
   pinnedGenesis,
 } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
-import { keyOf, newChainId, pinFile, QUOTA_PER_MINUTE } from '../genesis-create.ts';
+import { keyOf, newChainId, pinFile, pinRemedy, QUOTA_PER_MINUTE } from '../genesis-create.ts';
 import type { MemberPlace } from './places.ts';
 import { genesisFileIn, VALIDATORS } from './plan.ts';
 
@@ -67,7 +67,7 @@ export const prepareChain = (
       const remedy =
         lost === file
           ? 'move the whole data folder away to start a new chain, which needs empty Kafka topics and, with --database, an empty database'
-          : `write into it the hash that "node runtime genesis ${file}" prints, if nobody has changed that file`;
+          : pinRemedy(file);
       return err(
         `${lost} is missing, although validators have run on it: restore it, or ${remedy}`,
       );

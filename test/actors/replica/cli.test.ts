@@ -160,7 +160,9 @@ test('a first start that was killed while it made keys and genesis is taken up b
   rmSync(`${view.genesis.file}.sha256`);
   expect(await prepare(view)).toMatchObject({
     ok: false,
-    error: expect.stringMatching(/is missing.*restore it, or start a new chain/),
+    error: expect.stringMatching(
+      /is missing.*restore it, or write into it the hash that "node runtime genesis .*genesis.json" prints/,
+    ),
   });
 });
 
