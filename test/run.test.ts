@@ -2,7 +2,15 @@ import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
 import { afterAll, expect, test, vi } from 'vitest';
-import { launch, NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
+import {
+  killNodes,
+  LAUNCHER,
+  launch,
+  NODE,
+  ROOT,
+  temporaryFolder,
+  watchNodes,
+} from '#test/kit/node/processes.ts';
 import { runChecks } from '#test/kit/test-run/checks.ts';
 import { compiledFolder } from '#test/kit/test-run/compiled.ts';
 import { type FileOutcome, provesAll, type TestOutcome } from '#test/kit/test-run/report.ts';
@@ -31,6 +39,16 @@ test('a file that fails beside others runs again alone; one that passes then is 
     '1 of 3 files passed only alone',
     '4 passed, 1 failed, 1 skipped',
   ]);
+});
+
+test('a node that a test has left is killed, and its last words can still be shown', async () => {
+  const logs = watchNodes();
+  const node = launch('sh', ['-c', 'echo last words; read line', LAUNCHER, 'start'], {
+    input: true,
+  });
+  await node.saw(/last words/);
+  await killNodes();
+  expect(logs()).toEqual(['The log of "start" (SIGKILL) ends with:\nlast words\n']);
 });
 
 test('the second run counts only when every test that was due in the first has passed in it', () => {

@@ -22,7 +22,7 @@ import {
   topicOf,
 } from '#test/kit/node/fates.ts';
 import { giveDatabase } from '#test/kit/node/new-database.ts';
-import { lastWords, type Running, temporaryFolder } from '#test/kit/node/processes.ts';
+import { killNodes, lastWords, type Running, temporaryFolder } from '#test/kit/node/processes.ts';
 import { VALIDATORS } from '#test/kit/node/validators.ts';
 import { AT_FULL_SPEED, nodeStarter, type Pace, type Start } from '#test/kit/node/whole-node.ts';
 import { random } from '#test/kit/simulator/random.ts';
@@ -53,7 +53,8 @@ const seenIn = (dataDir: string): readonly Seen[] => {
 const whileRunning = (run: Running, isThere: () => boolean, lookMs: number): Promise<true> =>
   until(
     () => {
-      if (run.child.exitCode !== null) throw new Error(`it ended: ${lastWords(run.output())}`);
+      const end = run.child.exitCode ?? run.child.signalCode;
+      if (end !== null) throw new Error(`it ended with ${end}`);
       return isThere();
     },
     PATIENCE_MS,
@@ -113,7 +114,11 @@ describe.each(SEEDS)('a node in trouble, seed %i', (seed) => {
     calm.giveIdentity(dataDir);
     start = await starterOf(dataDir);
   });
-  afterEach(() => disk?.free());
+  afterEach(async () => {
+    // A node that a failed test has left would hold the data folder against the next test, and keep the disk mounted.
+    await killNodes();
+    disk?.free();
+  });
   afterAll(() => place.remove());
 
   describe.skipIf(!canMount)(`on a small disk ${NEEDS_ROOT}`, () => {

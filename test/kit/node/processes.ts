@@ -66,6 +66,29 @@ process.on('exit', () => {
   for (const one of running) one.signal('SIGKILL');
 });
 
+const isCybermesh = ({ child }: Running): boolean => child.spawnargs.includes(LAUNCHER);
+let endedLast: Running | undefined;
+
+/** The function that it returns gives the last words of each CyberMesh process that still runs, and of the last that has ended since. */
+export const watchNodes = (): (() => readonly string[]) => {
+  endedLast = undefined;
+  return () =>
+    [...(endedLast === undefined ? [] : [endedLast]), ...running]
+      .filter(isCybermesh)
+      .map(({ child, output }) => {
+        const line = child.spawnargs.slice(child.spawnargs.indexOf(LAUNCHER) + 1);
+        const end = child.signalCode ?? child.exitCode ?? 'still runs';
+        return `The log of "${line.slice(0, 2).join(' ')}" (${end}) ends with:\n${lastWords(output())}`;
+      });
+};
+
+/** Kills every CyberMesh process that still runs, and waits for its end. */
+export const killNodes = async (): Promise<void> => {
+  const nodes = [...running].filter(isCybermesh);
+  for (const one of nodes) one.signal('SIGKILL');
+  await Promise.allSettled(nodes.map(({ done }) => done));
+};
+
 /** Waits for words in a growing text; `watchers` are called whenever it has grown. */
 const seer =
   (output: () => string, hasEnded: () => boolean, watchers: Set<() => void>): Running['saw'] =>
@@ -127,6 +150,7 @@ export const launch = (
     child.on('close', (code, name) => {
       clearTimeout(timer);
       running.delete(one);
+      if (isCybermesh(one)) endedLast = one;
       resolve({ code, signal: name, stdout, stderr });
       heard();
     });
