@@ -243,7 +243,8 @@ export const initialState = (config: IngestConfig, crypto: Crypto, verify: Verif
   unforwarded: [],
   strangerLoggedMs: undefined,
   clockLoggedMs: undefined,
-  told: { count: 0, latestMs: 0 },
+  // Even an empty mempool is reported, because the replica may still have the count from before a restart of this actor.
+  told: { count: -1, latestMs: 0 },
 });
 
 export const chainOf = (context: ChainContext, crypto: Crypto): Chain => ({

@@ -28,6 +28,7 @@ import type { Commands, Fx, Self, State, Status } from './messages.ts';
 import { STANDINGS } from './notes.ts';
 import { checkClock } from './own-clock.ts';
 import { checkSilences, heardBeat } from './silences.ts';
+import { checkStall } from './stall.ts';
 import { checkUnserved } from './unserved.ts';
 
 const HEAD_RETRY_MS = 100;
@@ -284,8 +285,8 @@ const peer = (state: State, { id, connected }: Extract<Self, { kind: 'peer' }>, 
 /** The replica signals that it is ready without waiting for its peers. */
 const opened = (state: State, message: Extract<Self, { kind: 'opened' }>, fx: Fx): void => {
   state.opened = message;
-  // Facts outlive a restart of the actor, and these two are otherwise reported only when they change.
-  for (const name of ['clock', 'unserved']) fx.signal({ kind: 'fact', name, value: '' });
+  // Facts outlive a restart of the actor, and these are otherwise reported only when they change.
+  for (const name of ['clock', 'unserved', 'stalled']) fx.signal({ kind: 'fact', name, value: '' });
   fx.signal({ kind: 'ready' });
   if (openCeremony(state, fx)) askHead(fx);
   else fx.gauge('consensus_height', 0); // There is no chain before the genesis is agreed.
@@ -320,6 +321,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
         checkCatchingUp(state, fx);
         checkSilences(state, fx);
         checkUnserved(state, fx);
+        checkStall(state, fx);
       }
       return tell(state, { kind: 'timer', id: message.id, view: message.view }, fx, atMs);
     case 'pending':
@@ -375,6 +377,7 @@ export const createCore = (crypto: Crypto): Core<ReplicaConfig, State, Self, Com
     joined: false,
     isClockBehind: false,
     unserved: { wanted: '', forMs: 0 },
+    stall: { height: 0, forMs: 0, reason: '' },
     beatsSince: new Map(),
     proposed: new Map(),
     pending: { count: 0, latestMs: 0 },

@@ -121,6 +121,8 @@ export type State = {
   isClockBehind: boolean;
   /** Which blocks the peers are asked for ('' if none), and for how long they have been asked for just these. */
   unserved: { readonly wanted: string; readonly forMs: number };
+  /** For how long the validator has been stalled at this height, and the reason that it has reported ('' if none). */
+  stall: { readonly height: number; readonly forMs: number; readonly reason: string };
   /** For each peer that has sent a heartbeat, how often the own heartbeat timer has rung since its last one. */
   readonly beatsSince: Map<HashHex, number>;
   /** The send times of this replica's uncommitted proposals by block hash, to measure the commit latency. */

@@ -13,6 +13,7 @@ import {
   othersOf,
   peersOf,
   restartsOf,
+  stalledOf,
   stateRootsOf,
   unenforcedOf,
 } from '#runtime/metrics/snapshot.ts';
@@ -45,6 +46,7 @@ export const statusText = (
   );
   const guarded = guardedOf(tree).map((line) => `  ${line}`);
   const bystanders = Object.entries(bystandersOf(tree)).map(([name, why]) => `  ${name}  ${why}`);
+  const stalled = Object.entries(stalledOf(tree)).map(([name, why]) => `  ${name}  ${why}`);
   const others = Object.entries(othersOf(tree)).map(([name, how]) => `  ${name}  ${how}`);
   const newest = notices
     .slice(-5)
@@ -58,6 +60,7 @@ export const statusText = (
       `restarts      ${restartsOf(tree)}`,
       `dead letters  ${status.deadLetters.total}`,
       ...(others.length === 0 ? [] : ['other nodes', ...others]),
+      ...(stalled.length === 0 ? [] : ['committing nothing', ...stalled]),
       ...(brakes.length === 0 ? [] : ['enforcing nothing', ...brakes]),
       ...(limitations.length === 0 ? [] : ['limitations', ...limitations]),
       ...(unenforced.length === 0 ? [] : ['not enforced', ...unenforced]),
@@ -90,6 +93,7 @@ export const statusJson = (
     restarts,
   })),
   others: othersOf(tree),
+  stalled: stalledOf(tree),
   brakes: brakesOf(tree),
   limitations: limitationsOf(tree),
   unenforced: unenforcedOf(tree),

@@ -9,6 +9,7 @@ import {
   type Snapshot,
   STAGES,
   stagesOf,
+  stalledOf,
   stateRootsOf,
   totalOf,
 } from '#runtime/metrics/snapshot.ts';
@@ -135,6 +136,7 @@ export const statusLines = (
     ...stageLines(now, before, width),
     '',
     ...consensusLines(now),
+    ...Object.entries(stalledOf(now.tree)).map(([name, why]) => `${name} commits nothing: ${why}`),
     `restarts ${restarts}   dead letters ${total}${trouble.length > 0 ? `   ${trouble.join(', ')}` : ''}`,
     ...(header.api === '' ? [] : [`dashboard  ${new URL('/', header.api)}   API  ${header.api}`]),
     ...(notices.length === 0 ? [] : ['', ...notices]),

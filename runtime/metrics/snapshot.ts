@@ -174,6 +174,10 @@ export const bystandersOf = (tree: TreeNode): { readonly [validator: string]: st
     ...Object.entries(factsOf(tree, 'standing')).filter(([, standing]) => standing !== 'member'),
   ]);
 
+/** Why validators have been unable to commit for a while, by name. Empty while the chain grows or is only idle. */
+export const stalledOf = (tree: TreeNode): { readonly [validator: string]: string } =>
+  Object.fromEntries(Object.entries(factsOf(tree, 'stalled')).filter(([, why]) => why !== ''));
+
 /** The height of each validator's chain. */
 export const heightsOf = (tree: TreeNode): { readonly [validator: string]: number } =>
   byBranch(tree, ({ actor, gauges }) => (actor === 'executor' ? gauges?.height : undefined));

@@ -45,7 +45,7 @@ test('a good message is admitted, reported, and finished at its commit', () => {
   host.message(tx);
   expect(host.take()).toEqual([tx]);
   expect(reports(host)).toEqual([[anomalyOf().id, true, '']]);
-  expect(told(host, 'pending')).toMatchObject([{ count: 1 }]);
+  expect(told(host, 'pending')).toMatchObject([{ count: 0 }, { count: 1 }]);
   expect(told(host, 'forward')).toHaveLength(0);
   expect(told(host, 'verified')).toHaveLength(1);
   expect(host.mark(ANOMALIES)).toBe(0);

@@ -20,6 +20,7 @@ test('a start reads nothing before the chain has said who may speak', () => {
       io open
       ask executor context
     > opened
+      tell replica pending
     > informed
       ask bus fetch
       ask bus fetch

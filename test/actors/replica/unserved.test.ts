@@ -71,7 +71,10 @@ test('a validator whose peers serve each block late reports nothing', () => {
   }
 });
 
-test.for(['unserved', 'clock'])('a restart withdraws the fact %s, which outlives it', (name) => {
-  const withdrawal = expect.objectContaining({ event: { kind: 'fact', name, value: '' } });
-  expect(validator().atStart).toContainEqual(withdrawal);
-});
+test.for(['unserved', 'clock', 'stalled'])(
+  'a restart withdraws the fact %s, which outlives it',
+  (name) => {
+    const withdrawal = expect.objectContaining({ event: { kind: 'fact', name, value: '' } });
+    expect(validator().atStart).toContainEqual(withdrawal);
+  },
+);

@@ -60,6 +60,14 @@ test('a validator that does not vote is named with the reason, and one that does
   expect(statusText(status, tree, [])).not.toContain('not voting');
 });
 
+test('a stalled validator is named with the reason, and one that has recovered is not', () => {
+  const replica = (path: string, stalled: string) => actorNode(path, { facts: { stalled } });
+  const some = { ...tree, children: [replica('v1.replica', 'why'), replica('v2.replica', '')] };
+  expect(statusText(status, some, [])).toMatch(/\ncommitting nothing\n {2}v1 {2}why$/);
+  expect(statusJson(status, some, [])).toHaveProperty('stalled', { v1: 'why' });
+  expect(statusText(status, tree, [])).not.toContain('committing nothing');
+});
+
 test('status says which other nodes are reached, and counts what runs on this one only', () => {
   const program = (at: string, state: 'running' | 'starting') =>
     actorNode(`nodes.${at}`, { actor: 'program', at, state });

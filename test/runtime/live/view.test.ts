@@ -55,6 +55,14 @@ const treeOf = (children: readonly TreeNode[]): TreeNode => ({
   children,
 });
 
+test('the view says why a validator commits nothing', () => {
+  const replica = { ...actor('v1.replica', 'running'), facts: { stalled: 'it has no quorum' } };
+  const now = sampleSnapshot({ tree: treeOf([replica]) });
+  expect(statusLines(header, now, undefined, 120)).toContain(
+    'v1 commits nothing: it has no quorum',
+  );
+});
+
 test('a node that starts names the actors that it waits for, and what those wait for that run', () => {
   const tree = treeOf([
     actor('bus', 'running'),

@@ -1,0 +1,43 @@
+/**
+ * Tells the operator when this validator cannot commit. The height alone does not show that, because an idle chain stands still too,
+ * and neither does the number of peers, because a connection outlasts a peer that hangs.
+ */
+import { totalWeight } from '#proto/consensus/committee.ts';
+import { quorum } from '#proto/consensus/quorum.ts';
+import type { Fx, State } from './messages.ts';
+
+/** Twice the default of the longest view timeout, so that a change of leader or a peer's restart is not reported. */
+const PATIENCE_MS = 60_000;
+const MS_PER_S = 1000;
+
+/** Returns why a standing height is a fault, or '' if the chain is only idle. */
+const troubleOf = ({ opened, beatsSince, config, pending }: State): string => {
+  const { id: self, committee } = opened!;
+  const isHeard = (id: string): boolean =>
+    id === self || (beatsSince.get(id) ?? Infinity) <= config.heartbeatsMissedMax;
+  const silent = committee.validators.filter(({ id }) => !isHeard(id));
+  const total = totalWeight(committee);
+  if (total - silent.reduce((sum, { weight }) => sum + weight, 0) < quorum(total)) {
+    const names = silent.map(({ name }) => name).sort();
+    return `it has no quorum, because it does not hear ${names.join(', ')}`;
+  }
+  return pending.count > 0 ? 'messages wait for a block, although a quorum responds' : '';
+};
+
+/** Runs at each heartbeat. It counts those instead of reading the clock, which may be set. */
+export const checkStall = (state: State, fx: Fx): void => {
+  const { machine, config, stall: before } = state;
+  if (machine === undefined) return;
+  const height = machine.committedHeight;
+  const trouble = height === before.height ? troubleOf(state) : '';
+  const forMs = trouble === '' ? 0 : before.forMs + config.heartbeatMs;
+  const reason = forMs >= PATIENCE_MS ? trouble : '';
+  state.stall = { height, forMs, reason };
+  fx.gauge('stalled_seconds', Math.floor(forMs / MS_PER_S));
+  if (reason === before.reason) return;
+  fx.signal({ kind: 'fact', name: 'stalled', value: reason });
+  if (reason === '') fx.log('info', 'this validator is no longer stalled', { height });
+  else if (before.reason === '') {
+    fx.log('error', 'this validator is stalled and commits nothing', { height, reason });
+  }
+};

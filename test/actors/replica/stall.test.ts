@@ -1,0 +1,66 @@
+/** What a validator says while its height stands still. */
+import { expect, test } from 'vitest';
+import { config } from '#actors/replica/config.ts';
+import { createCore } from '#actors/replica/core.ts';
+import type { Commands, Self } from '#actors/replica/messages.ts';
+import { recorder } from '#runtime/recorder.ts';
+import { opened } from '#test/kit/actors/replica-opened.ts';
+import { simulatedCrypto as crypto } from '#test/kit/simulator/signatures.ts';
+import { committee, genesis, genesisCertificateBy, ordered } from '#test/kit/simulator/signed.ts';
+
+const peers = committee.validators.slice(1);
+const OVER = [{ event: { name: 'stalled', value: '' } }, { level: 'info' }];
+const stalled = (reason: string) => [
+  { event: { name: 'stalled', value: expect.stringContaining(reason) } },
+  { level: 'error' },
+];
+
+const validator = () => {
+  const core = createCore(crypto);
+  const settings = config.parse({ name: 'v1', key: 'k', listen: '/ip4/127.0.0.1', peers: {} });
+  const state = core.init(settings);
+  const fx = recorder<Self, Commands>(true);
+  const tell = (message: Self): void => core.step(state, message, fx, genesis.timeMs);
+  /** Lets time pass while the first `heard` peers respond. */
+  const pass = (ms: number, heard: number) => {
+    fx.take();
+    for (let n = 0; n < ms / settings.heartbeatMs; n++) {
+      const { highQc, view } = state.machine!;
+      for (const { id: from } of peers.slice(0, heard)) {
+        tell({ kind: 'heard', from, message: { kind: 'incarnations', known: [], highQc } });
+      }
+      tell({ kind: 'timer', id: 'heartbeat', view });
+    }
+    const ours = fx
+      .take()
+      .filter((one) => one.effect !== 'io' && /stalled/.test(JSON.stringify(one)));
+    const said = ours.filter(({ effect }) => effect !== 'gauge');
+    return { said, gauge: ours.findLast(({ effect }) => effect === 'gauge') };
+  };
+  tell(opened(genesisCertificateBy(ordered.slice(0, 3))));
+  const none = new Uint8Array();
+  const value = { height: 0, hash: none, stateRoot: none, proof: none };
+  tell({ kind: 'headKnown', result: { ok: true, value } });
+  pass(settings.heartbeatMs, peers.length);
+  return { tell, pass, machine: state.machine! };
+};
+
+test('an idle chain is not stalled, even if a validator is missing', () => {
+  expect(validator().pass(90_000, 2)).toMatchObject({ said: [], gauge: { value: 0 } });
+});
+
+test('a lost quorum is reported once after a minute, before anything waits, and so is its return', () => {
+  const { pass } = validator();
+  const silent = peers.slice(1).map(({ name }) => name);
+  expect(pass(59_000, 1).said).toEqual([]);
+  expect(pass(30_000, 1).said).toMatchObject(stalled(`does not hear ${silent.sort().join(', ')}`));
+  expect(pass(500, 2)).toMatchObject({ said: OVER, gauge: { value: 0 } });
+});
+
+test('messages that wait beside a quorum are a stall until the height rises', () => {
+  const { tell, pass, machine } = validator();
+  tell({ kind: 'pending', count: 1, latestMs: 0 });
+  expect(pass(90_000, 3)).toMatchObject({ said: stalled('messages wait'), gauge: { value: 90 } });
+  machine.committedHeight += 1;
+  expect(pass(59_000, 3).said).toMatchObject(OVER);
+});
