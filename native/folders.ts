@@ -1,27 +1,52 @@
-/** Makes folders at paths that a user has given. */
-import { mkdirSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
-
-const makeOne = (folder: string): void => {
-  try {
-    mkdirSync(folder, { mode: 0o700 });
-  } catch (error) {
-    const isThere = (error as NodeJS.ErrnoException).code === 'EEXIST';
-    if (!isThere || !statSync(folder).isDirectory()) throw error;
-  }
-};
-
 /**
- * Makes the folder and those above it, for their owner only. Node's `recursive` option tries for ever where a file system answers
- * ENOENT although the parent exists, as /proc does, and no signal handler runs meanwhile.
+ * Makes folders, for their owner only. Node's `recursive` option is not used: it reports a read-only disk as ENOENT, and it
+ * tries for ever where a file system answers ENOENT although the parent exists, as /proc does. No signal handler runs meanwhile.
  */
-export const makeFolder = (folder: string): void => {
+import { mkdirSync, promises, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { codeOf } from './disk-refusal.ts';
+
+const PRIVATE = { mode: 0o700 };
+
+const makeOne = (folder: string): string | undefined => {
   try {
-    makeOne(folder);
+    mkdirSync(folder, PRIVATE);
+    return folder;
   } catch (error) {
-    const parent = dirname(folder);
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || parent === folder) throw error;
-    makeFolder(parent);
-    makeOne(folder);
+    if (codeOf(error as Error) !== 'EEXIST' || !statSync(folder).isDirectory()) throw error;
+    return undefined;
   }
 };
+
+const lacksParent = (folder: string, error: unknown): boolean =>
+  codeOf(error as Error) === 'ENOENT' && dirname(folder) !== folder;
+
+/** Makes the folder and those above it. Returns the topmost one that it has made, or undefined if the folder was there. */
+export const makeFolder = (folder: string): string | undefined => {
+  try {
+    return makeOne(folder);
+  } catch (error) {
+    if (!lacksParent(folder, error)) throw error;
+    const above = makeFolder(dirname(folder));
+    const own = makeOne(folder);
+    return above ?? own;
+  }
+};
+
+const makeOneAsync = (folder: string): Promise<string | undefined> =>
+  promises.mkdir(folder, PRIVATE).then(
+    () => folder,
+    async (error: Error) => {
+      if (codeOf(error) !== 'EEXIST' || !(await promises.stat(folder)).isDirectory()) throw error;
+      return undefined;
+    },
+  );
+
+/** Does what `makeFolder` does, for a thread that must not wait for a slow disk. */
+export const makeFolderAsync = (folder: string): Promise<string | undefined> =>
+  makeOneAsync(folder).catch(async (error: unknown) => {
+    if (!lacksParent(folder, error)) throw error;
+    const above = await makeFolderAsync(dirname(folder));
+    const own = await makeOneAsync(folder);
+    return above ?? own;
+  });

@@ -1,4 +1,4 @@
-import { accessSync, constants, existsSync, mkdirSync } from 'node:fs';
+import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { StatementSync } from 'node:sqlite';
 import {
@@ -12,6 +12,7 @@ import {
   sqliteCode,
 } from './disk.ts';
 import { codeOf } from './disk-refusal.ts';
+import { makeFolder } from './folders.ts';
 import { DatabaseSync } from './sqlite.ts';
 
 /** The value of a column. Reading an integer beyond 2^53 as a number throws. */
@@ -119,7 +120,7 @@ const refuseLeftovers = (path: string): void => {
 const openFile = (path: string): DatabaseSync => {
   refuseLeftovers(path);
   try {
-    if (path !== ':memory:') mkdirSync(dirname(path), { recursive: true });
+    if (path !== ':memory:') makeFolder(dirname(path));
     return new DatabaseSync(path, { timeout: BUSY_TIMEOUT_MS });
   } catch (cause) {
     throw openingFault(cause, path, 'unreadable');

@@ -2,7 +2,6 @@
 import {
   appendFileSync,
   closeSync,
-  mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
@@ -11,6 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { syncFolderOf, writeWhole } from '#native/disk.ts';
+import { makeFolder } from '#native/folders.ts';
 import type { Crypto } from '#proto/crypto.ts';
 import type { Head } from './heads.ts';
 import { readSigned } from './signed-line.ts';
@@ -56,7 +56,7 @@ export const hold = (
     if (line.length > LINE_MAX || line.includes('\n')) continue;
     const head = readSigned<Head>('audit.head.v1', line, crypto);
     if (!head.ok || !isOthers(head.value.key)) continue;
-    mkdirSync(folderOf(folder), { recursive: true, mode: 0o700 });
+    makeFolder(folderOf(folder));
     const file = join(folderOf(folder), `${head.value.key}.jsonl`);
     // A full disk or a power failure may have left half a line, which would spoil this one.
     const isTorn = !files.has(file) && endsInMidLine(file);

@@ -2,10 +2,11 @@
  * Records commands whether or not the node runs. Each command writes a file, before it acts and again with its outcome, and the
  * actor moves it into the log.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
+import { makeFolder } from '#native/folders.ts';
 import { handOverAll, otherOwnerOf } from '#native/ownership.ts';
 import { bornAt, isRunning } from '#native/processes.ts';
 import { isShortage } from '#native/shortage.ts';
@@ -24,7 +25,7 @@ export const inboxOf = (folder: string): string => join(folder, 'inbox');
 export const post = (dataDir: string, folder: string, what: Intervention): void => {
   const inbox = inboxOf(folder);
   if (!existsSync(inbox)) {
-    const made = mkdirSync(inbox, { recursive: true, mode: 0o700 });
+    const made = makeFolder(inbox);
     if (made !== undefined) handOverAll(made, otherOwnerOf(dataDir));
   }
   const file = join(inbox, `${String(what.atMs).padStart(15, '0')}-${what.id}.json`);

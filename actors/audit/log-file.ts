@@ -3,19 +3,11 @@
  * the disk. A line that a crash has cut short was acknowledged to nobody, and is taken away at the next start.
  */
 import { lstatSync } from 'node:fs';
-import {
-  type FileHandle,
-  mkdir,
-  open,
-  readdir,
-  readFile,
-  rm,
-  stat,
-  truncate,
-} from 'node:fs/promises';
+import { type FileHandle, open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { diskFault } from '#native/disk.ts';
 import { codeOf } from '#native/disk-refusal.ts';
+import { makeFolderAsync } from '#native/folders.ts';
 import type { Crypto, KeyPair } from '#proto/crypto.ts';
 import type { AuditConfig } from './config.ts';
 import { BEGINNING, type Entry, hashOf, sealed } from './entry.ts';
@@ -147,7 +139,7 @@ const fileFor = async (
     return end.handle;
   }
   const file = join(folder, `${String(firstSeq).padStart(12, '0')}.jsonl`);
-  if (end.isDisplaced === true) await mkdir(folder, { recursive: true, mode: 0o700 });
+  if (end.isDisplaced === true) await makeFolderAsync(folder);
   const next = await open(file, 'a', PRIVATE);
   const { size } = await next.stat(); // A restore may have brought a file of this name.
   await flushFolder(folder);
@@ -210,7 +202,7 @@ export const openLogFile = async (
   crypto: Crypto,
   onDisplaced?: (file: string) => void,
 ): Promise<LogFile> => {
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await makeFolderAsync(folder);
   const end = await endOf(folder, crypto);
   return {
     lastSeq: end.lastSeq,

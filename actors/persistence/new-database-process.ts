@@ -1,8 +1,9 @@
 /** The child process of new-database.ts. It creates an empty database in the given folder and exits. */
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { PGlite } from '@electric-sql/pglite';
 import { DiskFullError, hasRoom, syncFolderOf, syncTree } from '#native/disk.ts';
+import { makeFolder } from '#native/folders.ts';
 import { isRunning } from '#native/processes.ts';
 import { START_PARAMETERS } from './embedded-settings.ts';
 
@@ -32,7 +33,7 @@ const leave = (code: number): never => {
 // The parent has gone, so the database is no longer needed.
 process.once('disconnect', () => leave(1));
 clear();
-mkdirSync(half, { recursive: true, mode: 0o700 });
+makeFolder(half);
 try {
   const database = await PGlite.create(half, { startParams: [...START_PARAMETERS] });
   await database.close();

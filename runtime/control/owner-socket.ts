@@ -1,8 +1,9 @@
 /** A Unix socket that only its owner can open, for any protocol. */
-import { chmod, mkdir, rm } from 'node:fs/promises';
+import { chmod, rm } from 'node:fs/promises';
 import type { Server, Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { abandon } from '#native/disk.ts';
+import { makeFolderAsync } from '#native/folders.ts';
 
 /** At this limit, a new connection replaces the one that has been silent longest, so that suspended commands lock nobody out. */
 const CONNECTIONS_MAX = 64;
@@ -11,7 +12,7 @@ export type OwnerSocket = { close(): Promise<void> };
 
 /** Replaces a socket that nobody listens on. The caller must hold the lock on the folder. */
 export const listenForOwner = async (server: Server, path: string): Promise<OwnerSocket> => {
-  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  await makeFolderAsync(dirname(path));
   await rm(path, { force: true });
   /** The connections are in the order in which they last sent data. */
   const sockets = new Set<Socket>();

@@ -1,7 +1,8 @@
 /** Crash reports on disk: a folder under dataDir, 0700, files 0600; the newest 32 are kept. */
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { makeFolderAsync } from '#native/folders.ts';
 import { type CrashReport, reportText } from './report.ts';
 
 export const REPORTS_MAX = 32;
@@ -47,7 +48,7 @@ export const openCrashFiles = (dataDir: string): CrashFiles => {
   let waiting = 0;
   let last: Promise<unknown> = Promise.resolve();
   const put = async (report: CrashReport): Promise<string> => {
-    await mkdir(folder, { recursive: true, mode: 0o700 });
+    await makeFolderAsync(folder);
     // A full disk or a kill may have left unfinished files.
     await remove(folder, await endingIn(folder, '.json.new'));
     // List the old reports first. If the clock was set back, the new report would sort as the oldest and be removed.

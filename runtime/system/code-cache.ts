@@ -4,9 +4,10 @@
  * cache before the others start.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
+import { makeFolder } from '#native/folders.ts';
 import { importable } from '../own-modules.ts';
 import { packageVersion } from '../package-version.ts';
 import { onPosts } from '../thread/posts.ts';
@@ -55,7 +56,7 @@ export const fillCodeCache = async (
   const marks = modules.map((module) => join(folderOf(folder), markOf(version, module)));
   if (marks.every((mark) => existsSync(mark))) return undefined;
   try {
-    mkdirSync(folderOf(folder), { recursive: true, mode: 0o700 });
+    makeFolder(folderOf(folder));
   } catch {
     return undefined;
   }

@@ -3,8 +3,9 @@
  * loaded any module, so that each actor starts when its own thread is ready, and not when all are.
  */
 import { createHash } from 'node:crypto';
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { makeFolder } from '#native/folders.ts';
 import { folderOf } from './code-cache.ts';
 import type { Member } from './member.ts';
 import type { Sending } from './thread.ts';
@@ -52,7 +53,7 @@ export const knownSendings = (
       const unfinished = `${file}.${process.pid}`;
       try {
         // The folder does not exist yet if the compile cache is off (NODE_DISABLE_COMPILE_CACHE).
-        mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+        makeFolder(dirname(file));
         writeFileSync(unfinished, JSON.stringify({ settings, sendings } satisfies Kept));
         renameSync(unfinished, file);
       } catch {

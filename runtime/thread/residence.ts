@@ -276,8 +276,8 @@ export class Residence implements ThreadControl {
     const { io, core } = entry.actor;
     if (io !== undefined) {
       const { config, dataDir } = entry.resident;
-      const { mkdirSync } = await import('node:fs'); // The import takes a millisecond, and only io needs it.
-      mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+      const { makeFolder } = await import('#native/folders.ts'); // The import takes a millisecond, and only io needs it.
+      makeFolder(dataDir);
       const { custody, setup, outside } = this;
       const traceparent = (): string => this.sight.traceparent();
       const around = { node: setup.node, custody, main: outside.main, traceparent };

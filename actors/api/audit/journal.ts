@@ -2,10 +2,11 @@
  * Keeps a note on disk of each change from before it is made until the audit log has its entry, so that neither a restart of the API
  * nor the end of the node loses the entry. A note is a file of JSON lines, and its last complete line counts.
  */
-import { appendFile, mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { appendFile, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { syncFile } from '#native/disk.ts';
+import { makeFolderAsync } from '#native/folders.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
 import { withoutSecrets } from '#runtime/topology/secrets.ts';
@@ -87,7 +88,7 @@ export const openJournal = ({ dataDir, system, log }: Port): Journal => {
       await inTurn(call.note, async (file) => {
         hasLog ??= actorNodes(await system.tree()).some(({ actor }) => actor === 'audit');
         if (!hasLog) return;
-        const made = await mkdir(folder, { recursive: true, mode: 0o700 });
+        const made = await makeFolderAsync(folder);
         await appendFile(file, lineOf(call), { mode: 0o600, flush: true });
         await syncFile(folder);
         if (made !== undefined) await syncFile(dataDir);

@@ -1,8 +1,9 @@
 /** Creates a cluster's keys and genesis in one folder at its first start. This is meant for trials on one machine. */
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { crypto } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';
+import { makeFolder } from '#native/folders.ts';
 import { hex } from '#proto/bytes.ts';
 import {
   configHash,
@@ -61,7 +62,7 @@ export const prepareChain = (
   const file = genesisFileIn(folder);
   const folderOf: FolderOf = (member) => places.get(member)?.dataDir ?? path.join(folder, member);
   try {
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    makeFolder(folder);
     const lost = [file, pinFile(file)].find((one) => !existsSync(one));
     if (lost !== undefined && hasBegun(folderOf)) {
       const remedy =

@@ -5,7 +5,6 @@ import {
   chownSync,
   closeSync,
   existsSync,
-  mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
@@ -15,6 +14,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
+import { makeFolder } from '#native/folders.ts';
 import { pause } from '#native/pause.ts';
 import { isRunning } from '#native/processes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -187,7 +187,7 @@ const answers = async (url: string): Promise<boolean> => {
 
 const cluster = (bin: string, folder: string, as: Owner): void => {
   if (existsSync(versionFile(folder))) return;
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  makeFolder(folder);
   if (as.uid !== undefined && as.gid !== undefined) {
     chownSync(folder, as.uid, as.gid);
     // The parent folder is private. The server must be able to traverse it to reach its own folder, but not to list it.
