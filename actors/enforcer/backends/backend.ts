@@ -65,6 +65,8 @@ export type Inspection = {
   readonly ids: ReadonlySet<string>;
   /** How many of our elements and rules were altered, or added by somebody else. */
   readonly foreign: number;
+  /** Why a part of the backend could not be read. `ids` has no policy that needs that part. */
+  readonly unread?: Fault;
   /** None of our rules is there, not even those that learn the clients of the host while no policy is in force. */
   readonly isBare?: boolean;
   /** Packets that matched our rules, by action. Packets counted for a dry run were let through. */

@@ -52,12 +52,14 @@ export const reconcile = async (
 ): Promise<Reconciled> => {
   const census = await backend.inspect(now());
   if (!census.ok) return { ...NOTHING, fault: census.error };
-  const { ids, packets, effects, isBare = false } = census.value;
+  const { ids, packets, effects, isBare = false, unread } = census.value;
   const missing = desired.filter((entry) => !ids.has(entry.id));
   const wanted = new Set(desired.map((entry) => entry.id));
   const foreign = census.value.foreign + [...ids].filter((id) => !wanted.has(id)).length;
+  // A policy that has ended may still be in force in a part that cannot be read.
+  const isWhole = unread === undefined;
   if (missing.length + foreign === 0 && !isBare)
-    return { ...NOTHING, packets, effects, isEqual: true };
+    return { ...NOTHING, packets, effects, isEqual: isWhole, fault: unread };
   const isIntact =
     foreign === 0 &&
     !isBare &&
@@ -66,8 +68,8 @@ export const reconcile = async (
     ? retry(backend, desired, missing, now())
     : backend.restore(desired, now()));
   // A retry that fails says nothing about the policies in force.
-  const fault = isIntact ? undefined : backend.writeFault?.();
-  return { missing, foreign, outcomes, packets, effects, isEqual: isIntact, fault };
+  const fault = unread ?? (isIntact ? undefined : backend.writeFault?.());
+  return { missing, foreign, outcomes, packets, effects, isEqual: isIntact && isWhole, fault };
 };
 
 /** Writes all desired policies without comparing first, because rules that exist at startup are not trusted. */

@@ -146,7 +146,7 @@ test.each([
   world.api.may = (asked) => asked.namespace !== 'shop' || may(asked);
   const outcomes = await backend.change([blocked(LATER)], [ended.id], now());
   expect(codes(outcomes)).toEqual(['no-permission', 'no-permission']);
-  expect(denied()).toEqual([KEPT]);
+  expect(denied()).toEqual([KEPT, LATER]);
   expect(codes(await agent().restore([], now()))).toEqual([]);
   expect(denied()).toEqual([]);
 });
@@ -171,8 +171,7 @@ test('the brake clears the other namespaces when one of them may no longer be re
 });
 
 test('a namespace that is not there is named', async () => {
-  const other = world.backend({ namespaces: ['web', 'nowhere'] });
-  const probed = await other.probe();
+  const probed = await world.backend({ namespaces: ['nowhere'] }).probe();
   expect(probed).toMatchObject({ ok: false, error: { code: 'rejected' } });
   expect(JSON.stringify(probed)).toMatch(/namespace nowhere is not there.*kubernetes\.namespaces/);
 });
@@ -199,11 +198,14 @@ describe('while one namespace cannot be read', () => {
     const closed = stranger({ podSelector: {}, policyTypes: ['Ingress'] });
     world.api.policies.put('web', 'default-deny', closed, 'kubectl');
     const found = await reconcile(backend, [ended, kept], now);
-    expect(codes(found.outcomes)).toEqual(['no-permission', 'no-permission']);
+    expect(codes(found.outcomes)).toEqual(['not-enforceable', 'not-enforceable']);
     const desired = [having('failed', ended), having('failed', kept)];
     world.api.policies.remove('web', 'default-deny');
     const fault = { code: 'no-permission' };
-    expect(await reconcile(backend, desired, now)).toMatchObject({ outcomes: [], fault });
+    expect(await reconcile(backend, desired, now)).toMatchObject({
+      outcomes: [fault, fault],
+      fault,
+    });
     world.api.may = () => true;
     expect(codes((await reconcile(backend, desired, now)).outcomes)).toEqual([
       'applied',

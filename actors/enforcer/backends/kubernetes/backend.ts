@@ -3,7 +3,7 @@
  * to deny an address is to allow all others, and that holds only while no other NetworkPolicy selects the same pods. A
  * policy that would not hold is refused.
  */
-import { type Cidr, parseCidr } from '#proto/ip.ts';
+import { parseCidr } from '#proto/ip.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Entry } from '../../policies/registry.ts';
 import {
@@ -16,14 +16,15 @@ import {
   NO_PACKETS,
   takenOut,
 } from '../backend.ts';
-import { type PolicyApi, policyApi } from './api.ts';
-import { type Connection, type ConnectionOptions, connect } from './connection.ts';
-import { isOutage, isRefusal, takesNoMore } from './faults.ts';
-import { type Ground, surveyGround } from './ground.ts';
-import { type Body, blocksIn, type Group, openBody, type Site } from './objects.ts';
-import { type Wish, wishOf } from './refusals.ts';
+import type { PolicyApi } from './api.ts';
+import { isOutage, isRefusal, type Troubles } from './faults.ts';
+import type { Ground } from './ground.ts';
+import { ground, type Held, type KubernetesOptions, linked, objected, wantedIn } from './held.ts';
+import type { Group } from './objects.ts';
+import { probe, tryWrites } from './probe.ts';
+import { wishOf } from './refusals.ts';
 import { rivalOf } from './rivals.ts';
-import { beside, beyond, bodiesFor, groupsFor, idsAbout, type Refused } from './wanted.ts';
+import { beside, beyond, groupsFor, idsAbout, type Refused } from './wanted.ts';
 import {
   compareAll,
   namespaceWithOtherPods,
@@ -32,70 +33,13 @@ import {
   type View,
   type Wanted,
 } from './writing.ts';
-import { asWritten, unwritten } from './written.ts';
+import { unwritten } from './written.ts';
 
-export type KubernetesOptions = ConnectionOptions &
-  Site & {
-    readonly namespaces: readonly string[];
-    /** Networks in CIDR notation. */
-    readonly clusterNetworks: readonly string[];
-    readonly cniEnforces: boolean;
-    readonly sourcesPreserved: boolean;
-    readonly exceptionsMax: number;
-    /** Unix milliseconds. */
-    readonly now: () => number;
-  };
+export type { KubernetesOptions } from './held.ts';
 
-type Held = {
-  readonly options: KubernetesOptions;
-  readonly cluster: readonly Cidr[];
-  /** The policies that should be in force, in the order in which they were asked for. */
-  readonly wishes: Map<string, Wish>;
-  /**
-   * Ids of policies that were acknowledged as failed because a write failed. They may be in force all the same. What exists of
-   * them is kept, but no more is written until they are requested again, because the server may refuse every write that has them.
-   */
-  readonly owed: Set<string>;
-  link: { readonly connection: Connection; readonly api: PolicyApi } | undefined;
-  /** The cached result of the last check of what the cluster can enforce. */
-  ground: { readonly seen: Ground; readonly atMs: number } | undefined;
-  /** Whether a write has succeeded, which removes the objects of an earlier configuration. */
-  hasWritten: boolean;
-  /** Why the last write could not even take out what has ended. */
-  writeFault: Fault | undefined;
-  /** Where and when objects with this agent's name, but for other pods, were last seen after that. */
-  namesake: { readonly namespace: string; readonly atMs: number } | undefined;
-};
-
-/** How long that result is cached. The network plugin of a cluster rarely changes. */
-const GROUND_MS = 30_000;
-/** How long such objects are reported. They are removed at once, and the other agent writes them again at its next comparison. */
+/** How long a namesake is reported. Its objects are removed at once, and the other agent writes them again at its next comparison. */
 const NAMESAKE_MS = 600_000;
 const ALONE = 'what is neither TCP, UDP nor SCTP is denied with them';
-
-const linked = async (held: Held): Promise<Result<NonNullable<Held['link']>, Fault>> => {
-  if (held.link !== undefined) return ok(held.link);
-  const connected = await connect(held.options);
-  if (!connected.ok) return connected;
-  const connection = connected.value;
-  held.link = { connection, api: policyApi(connection, held.options.owner) };
-  return ok(held.link);
-};
-
-/** Finds out what the cluster can enforce. */
-const ground = async (held: Held, connection: Connection): Promise<Result<Ground, Fault>> => {
-  const { options, cluster } = held;
-  const atMs = options.now();
-  const known = held.ground;
-  if (known !== undefined && atMs >= known.atMs && atMs - known.atMs < GROUND_MS) {
-    return ok(known.seen);
-  }
-  const found = await surveyGround(connection, { ...options, clusterNetworks: cluster });
-  if (found.ok) held.ground = { seen: found.value, atMs };
-  return found;
-};
-
-const objected = (reason: string): Fault => ({ code: 'not-enforceable', reason });
 
 /** Forgets the policies that cannot be enforced, so that their objects are removed. */
 const giveUp = (held: Held, refused: Refused, faults: Map<string, Fault>): void => {
@@ -105,35 +49,12 @@ const giveUp = (held: Held, refused: Refused, faults: Map<string, Fault>): void 
   }
 };
 
-/**
- * The objects that should exist. Of the policies in `frozen`, they have only what is written already. With `isInPlace`, they include no
- * shard that does not exist yet.
- */
-const wantedIn = (
-  { wishes, options }: Held,
-  view: View,
-  frozen: ReadonlySet<string>,
-  isInPlace = false,
-): Wanted => {
-  const made = new Map<string, readonly Body[]>();
-  return (group) => {
-    const key = `${group.namespace} ${group.direction}`;
-    const known = made.get(key);
-    if (known !== undefined) return known;
-    const own = view.own.get(group.namespace) ?? [];
-    const spread = isInPlace ? blocksIn(options, group, own) : undefined;
-    const bodies = bodiesFor(options, group, asWritten(wishes, frozen, own, group), spread);
-    made.set(key, bodies);
-    return bodies;
-  };
-};
-
 /** What a write has found out about the policies. */
 type Findings = {
   /** The policies that cannot be enforced. */
   readonly faults: Map<string, Fault>;
-  /** Whether the cluster could be read far enough to find all of those. */
-  isComplete: boolean;
+  /** The namespaces that could be read far enough to find all of those. */
+  readonly judged: Set<string>;
 };
 
 const noteNamesake = (held: Held, view: View): void => {
@@ -141,24 +62,31 @@ const noteNamesake = (held: Held, view: View): void => {
   if (namespace !== undefined) held.namesake = { namespace, atMs: held.options.now() };
 };
 
-const limitations = ({ namesake, options }: Held): readonly string[] =>
-  namesake === undefined || options.now() - namesake.atMs > NAMESAKE_MS
+const limitations = ({ namesake, options, troubles }: Held): readonly string[] => [
+  ...[...troubles].map(
+    ([namespace, { reason }]) => `policies can fail in namespace ${namespace}: ${reason}`,
+  ),
+  ...(namesake === undefined || options.now() - namesake.atMs > NAMESAKE_MS
     ? []
     : [
         `another agent named ${options.owner} seems to protect other pods in namespace ${namesake.namespace}, and each removes the NetworkPolicies of the other: give each its own enforcer.instance`,
-      ];
+      ]),
+];
+
+const readable = ({ options }: Held, { unread }: Ground): readonly string[] =>
+  options.namespaces.filter((namespace) => !unread.has(namespace));
 
 const judged = (held: Held, view: View, { hidden }: Ground, findings: Findings): Wanted => {
   noteNamesake(held, view);
   const { wishes, options, owed } = held;
   giveUp(held, beside(wishes, view.others, hidden, options), findings.faults);
   giveUp(held, beyond(wishes, options.namespaces, options.exceptionsMax), findings.faults);
-  findings.isComplete = true;
+  for (const namespace of view.own.keys()) findings.judged.add(namespace);
   return wantedIn(held, view, owed);
 };
 
 /** Makes the objects in the cluster match the desired policies. Policies that cannot be enforced are added to `findings`. */
-const write = async (held: Held, findings: Findings): Promise<Result<void, Fault>> => {
+const write = async (held: Held, findings: Findings): Promise<Result<Troubles, Fault>> => {
   const link = await linked(held);
   if (!link.ok) return link;
   const { connection, api } = link.value;
@@ -169,10 +97,10 @@ const write = async (held: Held, findings: Findings): Promise<Result<void, Fault
     const fault = objected(objection);
     giveUp(held, new Map([...held.wishes.keys()].map((id) => [id, fault])), findings.faults);
   }
-  const { options } = held;
-  return settle(api, options, options.namespaces, (view) =>
+  const settled = await settle(api, held.options, readable(held, found.value), (view) =>
     judged(held, view, found.value, findings),
   );
+  return settled.ok ? ok(new Map([...found.value.unread, ...settled.value])) : settled;
 };
 
 /** Whether our objects of a group could open what others have closed. They must go even if no policy can be judged. */
@@ -181,50 +109,72 @@ const mustYield = ({ ground: known, options }: Held, view: View, group: Group): 
   rivalOf(view.others.get(group.namespace) ?? [], options.podLabels, group.direction) !== undefined;
 
 type Pruned = {
-  readonly done: Result<void, Fault>;
-  /** The ids of the policies that are not written in full, as far as the namespaces could be read. */
+  /** Why something that has ended may still be in force. */
+  readonly fault: Fault | undefined;
+  /** The ids of the policies that are not written in full in this namespace, if it could be read. */
   readonly lacking: ReadonlySet<string>;
 };
 
-/** Takes out what is not wanted any more, and adds nothing. A namespace that refuses does not keep policies in force in the others. */
-const prune = async (held: Held): Promise<Pruned> => {
-  const lacking = new Set<string>();
-  const link = await linked(held);
-  if (!link.ok) return { done: link, lacking };
+const pruneIn = async (held: Held, api: PolicyApi, namespace: string): Promise<Pruned> => {
   const { options, wishes } = held;
-  const all = new Set(wishes.keys());
-  let first: Fault | undefined;
-  for (const namespace of options.namespaces) {
-    const attempt = (isInPlace: boolean): Promise<Result<void, Fault>> =>
-      settle(link.value.api, options, [namespace], (view) => {
-        for (const id of unwritten(wishes, view.own.get(namespace) ?? [], namespace))
-          lacking.add(id);
-        const wanted = wantedIn(held, view, all, isInPlace);
-        return (group) => (mustYield(held, view, group) ? [] : wanted(group));
-      });
-    let pruned = await attempt(false);
-    // Fewer exceptions may be spread over other objects than before, and a full quota lets none be created.
-    if (!pruned.ok && isRefusal(pruned.error)) pruned = await attempt(true);
-    if (pruned.ok) continue;
-    first ??= pruned.error;
-    if (isOutage(pruned.error)) break;
-  }
-  return { done: first === undefined ? ok(undefined) : err(first), lacking };
+  const lacking = new Set<string>();
+  const all = new Map([...wishes.keys()].map((id) => [id, options.namespaces]));
+  const attempt = async (isInPlace: boolean): Promise<Fault | undefined> => {
+    const settled = await settle(api, options, [namespace], (view) => {
+      const own = view.own.get(namespace);
+      for (const id of own === undefined ? [] : unwritten(wishes, own, namespace)) lacking.add(id);
+      const wanted = wantedIn(held, view, all, isInPlace);
+      return (group) => (mustYield(held, view, group) ? [] : wanted(group));
+    });
+    return settled.ok ? settled.value.get(namespace) : settled.error;
+  };
+  const fault = await attempt(false);
+  // Fewer exceptions may be spread over other objects than before, and a full quota lets none be created.
+  return { fault: fault !== undefined && isRefusal(fault) ? await attempt(true) : fault, lacking };
 };
 
-/** Forgets failed policies that have expired. The backend is not notified when they expire, so it checks the time itself. */
-const forgetOwed = ({ owed, wishes }: Held, atMs: number): void => {
-  for (const id of owed) {
+/** Takes out what is not wanted any more, and adds nothing. A namespace that refuses does not keep policies in force in the others. */
+const prune = async (
+  held: Held,
+  namespaces = held.options.namespaces,
+): Promise<ReadonlyMap<string, Pruned>> => {
+  const pruned = new Map<string, Pruned>();
+  for (const namespace of namespaces) {
+    const link = await linked(held);
+    if (!link.ok) return pruned.set(namespace, { fault: link.error, lacking: new Set() });
+    const one = await pruneIn(held, link.value.api, namespace);
+    pruned.set(namespace, one);
+    if (one.fault !== undefined && isOutage(one.fault)) break;
+  }
+  return pruned;
+};
+
+/**
+ * Forgets failed policies that have expired, and says whether there were any. The backend is not notified when they expire, so it checks
+ * the time itself.
+ */
+const forgetOwed = ({ owed, wishes }: Held, atMs: number): boolean => {
+  const before = wishes.size;
+  for (const id of owed.keys()) {
     const wish = wishes.get(id);
     if (wish !== undefined && wish.entry.expiresMs > atMs) continue;
     owed.delete(id);
     wishes.delete(id);
   }
+  return wishes.size < before;
+};
+
+/** The fault of a policy that has failed in the namespaces `failing`. It names them if the policy is in force in others. */
+const faultIn = (failing: readonly string[], all: readonly string[], troubles: Troubles): Fault => {
+  const { code, reason } = troubles.get(failing[0]!)!;
+  const where = failing.length < all.length ? `in namespace ${failing.join(', ')}: ` : '';
+  return { code, reason: `${where}${reason}` };
 };
 
 /**
  * Returns one outcome for each of `entries`, then one for each of `ended`. A policy whose write failed stays in `wishes`, so that the
- * next write does not remove the parts of it that exist. It counts as in force only after it has been requested again and written.
+ * next write does not remove the parts of it that exist. It counts as in force only after it has been requested again and written in
+ * all of its namespaces.
  */
 const bring = async (
   held: Held,
@@ -247,29 +197,53 @@ const bring = async (
     } else if (!wish.ok) faults.set(entry.id, objected(wish.error));
     else wishes.set(entry.id, wish.value);
   }
-  const findings: Findings = { faults, isComplete: false };
+  const findings: Findings = { faults, judged: new Set() };
   const written = await write(held, findings);
-  held.hasWritten ||= written.ok;
+  const troubles = written.ok
+    ? written.value
+    : new Map(options.namespaces.map((one) => [one, written.error]));
+  held.hasWritten ||= troubles.size === 0;
+  if (written.ok) for (const [namespace, fault] of troubles) held.troubles.set(namespace, fault);
   // What the server refuses must neither keep ended policies in force, nor make those fail that are in force.
-  const pruned = !written.ok && isRefusal(written.error) ? await prune(held) : undefined;
-  const stands = (id: string): boolean =>
-    findings.isComplete && pruned?.done.ok === true && !pruned.lacking.has(id);
+  const pruned = await prune(
+    held,
+    [...troubles].flatMap(([one, fault]) => (isRefusal(fault) ? one : [])),
+  );
+  const isPruned = (namespace: string): boolean =>
+    pruned.has(namespace) && pruned.get(namespace)!.fault === undefined;
+  const stands = (id: string, namespace: string): boolean =>
+    !troubles.has(namespace) ||
+    (findings.judged.has(namespace) &&
+      isPruned(namespace) &&
+      !pruned.get(namespace)!.lacking.has(id));
   const outcomes = entries.map((entry) => {
     const fault = faults.get(entry.id);
     if (fault !== undefined) return failed(entry, fault);
-    if (written.ok || stands(entry.id)) {
-      return applied(entry, wishes.get(entry.id)?.isPartial ? ALONE : '');
-    }
-    owed.add(entry.id);
-    return failed(entry, written.error);
+    const { namespaces, isPartial } = wishes.get(entry.id)!;
+    const failing = namespaces.filter((namespace) => !stands(entry.id, namespace));
+    if (failing.length === 0) return applied(entry, isPartial ? ALONE : '');
+    owed.set(entry.id, failing);
+    return failed(entry, faultIn(failing, namespaces, troubles));
   });
-  const removed = pruned?.done.ok ? pruned.done : written;
-  held.writeFault = removed.ok ? undefined : removed.error;
-  return [...outcomes, ...takenOut(ended, removed)];
+  held.writeFault = [...troubles].find(([namespace]) => !isPruned(namespace))?.[1];
+  return [
+    ...outcomes,
+    ...takenOut(ended, held.writeFault === undefined ? ok(undefined) : err(held.writeFault)),
+  ];
 };
 
-const census = async (held: Held, atMs: number): Promise<Result<Inspection, Fault>> => {
-  forgetOwed(held, atMs);
+/** Forgets the troubles of namespaces that lack no policy and accept writes again. */
+const reviewTroubles = async (held: Held, api: PolicyApi, view: View): Promise<void> => {
+  const { options, owed, troubles } = held;
+  const lacking = new Set([...owed.values()].flat());
+  for (const namespace of view.own.keys()) {
+    if (!troubles.has(namespace) || lacking.has(namespace)) continue;
+    const tried = await tryWrites(api, options, view, namespace);
+    if (tried.ok && tried.value === undefined) troubles.delete(namespace);
+  }
+};
+
+const census = async (held: Held): Promise<Result<Inspection, Fault>> => {
   const link = await linked(held);
   if (!link.ok) return link;
   const { connection, api } = link.value;
@@ -277,11 +251,18 @@ const census = async (held: Held, atMs: number): Promise<Result<Inspection, Faul
   const found = await ground(held, connection);
   if (!found.ok) return found;
   const { objection, hidden } = found.value;
-  const view = await readAll(api, options, options.namespaces);
+  const view = await readAll(api, options, readable(held, found.value));
   if (!view.ok) return view;
+  const troubles = new Map([...found.value.unread, ...view.value.unread]);
+  for (const [namespace, fault] of troubles) held.troubles.set(namespace, fault);
+  const [unread] = troubles.values();
+  if (unread !== undefined && view.value.own.size === 0) return err(unread);
+  // Where only the pods may not be listed, our objects must still end and give way.
+  await prune(held, [...found.value.unread.keys()]);
+  await reviewTroubles(held, api, view.value);
   noteNamesake(held, view.value);
   const wanted = wantedIn(held, view.value, owed);
-  const { sound, foreign } = compareAll(options, view.value, options.namespaces, wanted);
+  const { sound, foreign } = compareAll(options, view.value, [...view.value.own.keys()], wanted);
   // If one object of a group differs from what is wanted, it may let through what the others deny.
   const lost = new Set(beside(wishes, view.value.others, hidden, options).keys());
   const intact = new Set([...sound].map(({ namespace, direction }) => `${namespace} ${direction}`));
@@ -293,14 +274,22 @@ const census = async (held: Held, atMs: number): Promise<Result<Inspection, Faul
     objection === undefined
       ? [...wishes.keys()].filter((id) => !lost.has(id) && !owed.has(id))
       : [];
-  return ok({ ids: new Set(ids), foreign, packets: NO_PACKETS, effects: new Map() });
+  return ok({
+    ids: new Set(ids),
+    foreign,
+    packets: NO_PACKETS,
+    effects: new Map(),
+    ...(unread && { unread }),
+  });
 };
 
 /** No repair follows an inspection that fails, so what has ended is taken out here, wherever the server allows it. */
 const inspect = async (held: Held, atMs: number): Promise<Result<Inspection, Fault>> => {
-  const found = await census(held, atMs);
+  // A failed policy may be in force in some namespaces, and its expiry there is not somebody else's change.
+  if (forgetOwed(held, atMs)) await prune(held);
+  const found = await census(held);
   if (found.ok || !isRefusal(found.error)) return found;
-  const { lacking } = await prune(held);
+  const lacking = new Set([...(await prune(held)).values()].flatMap((one) => [...one.lacking]));
   const acknowledged = [...held.wishes.keys()].filter((id) => !held.owed.has(id));
   const ids = new Set(acknowledged.filter((id) => !lacking.has(id)));
   if (ids.size === acknowledged.length) return found;
@@ -308,39 +297,11 @@ const inspect = async (held: Held, atMs: number): Promise<Result<Inspection, Fau
   return ok({ ids, foreign: 0, packets: NO_PACKETS, effects: new Map() });
 };
 
-/** Tries every kind of request that the backend will make, as a dry run. */
-const probe = async (held: Held): Promise<Result<void, Fault>> => {
-  const link = await linked(held);
-  if (!link.ok) return link;
-  const { connection, api } = link.value;
-  const { options } = held;
-  const view = await readAll(api, options, options.namespaces);
-  if (!view.ok) return view;
-  for (const group of groupsFor(options.namespaces)) {
-    const open = openBody(options, group);
-    const { name, namespace } = open.metadata;
-    const over = view.value.own.get(namespace)?.find((seen) => seen.name === name);
-    const tried = await api.apply(open, { dryRun: true, over });
-    // A namespace that is full or being deleted must not keep the agent from starting, because only a running agent ends policies.
-    if (!tried.ok && !takesNoMore(tried.error)) {
-      const isAbsent = tried.error.status === 404;
-      const remedy = `namespace ${namespace} is not there: make it, or take it out of kubernetes.namespaces`;
-      return err(isAbsent ? { code: 'rejected', reason: remedy } : tried.error);
-    }
-    const removed = await api.remove({ name, namespace, uid: '' }, true);
-    if (!removed.ok) return removed;
-  }
-  held.ground = undefined;
-  const found = await ground(held, connection);
-  if (!found.ok) return found;
-  const { objection } = found.value;
-  return objection === undefined ? ok(undefined) : err(objected(objection));
-};
-
 /** Removes all our objects. */
 const clear = async (held: Held): Promise<Result<void, Fault>> => {
   held.wishes.clear();
-  return (await prune(held)).done;
+  const fault = [...(await prune(held)).values()].find((one) => one.fault !== undefined)?.fault;
+  return fault === undefined ? ok(undefined) : err(fault);
 };
 
 export const kubernetesBackend = (options: KubernetesOptions): Backend => {
@@ -348,7 +309,8 @@ export const kubernetesBackend = (options: KubernetesOptions): Backend => {
     options,
     cluster: options.clusterNetworks.flatMap((text) => parseCidr(text) ?? []),
     wishes: new Map(),
-    owed: new Set(),
+    owed: new Map(),
+    troubles: new Map(),
     link: undefined,
     ground: undefined,
     hasWritten: false,

@@ -74,6 +74,12 @@ const REFUSALS: ReadonlySet<FaultCode> = new Set(['rejected', 'no-permission', '
 export const isRefusal = (fault: Fault | ApiFault): boolean =>
   REFUSALS.has(fault.code) || ('status' in fault && fault.status === 500);
 
+/** The namespaces in which something has failed, each with its fault. */
+export type Troubles = ReadonlyMap<string, Fault>;
+
+/** Whether a read of one namespace has failed for a cause that the others need not share. A deleted one has lost its RoleBinding. */
+export const isForbidden = ({ code }: Fault): boolean => code === 'no-permission';
+
 /** Whether a namespace takes no new object, because its quota is full or it is being deleted. The server checks permissions first. */
 export const takesNoMore = ({ status, reason }: ApiFault): boolean =>
   status === 403 && /: exceeded quota: | because it is being terminated/.test(reason);

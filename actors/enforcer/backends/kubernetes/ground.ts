@@ -1,8 +1,8 @@
 /** Finds out whether this cluster enforces NetworkPolicies at all, and for the protected pods. */
 import { type Cidr, contains, parseIp } from '#proto/ip.ts';
-import { ok, type Result } from '#proto/result.ts';
+import { err, ok, type Result } from '#proto/result.ts';
 import type { Connection } from './connection.ts';
-import type { ApiFault } from './faults.ts';
+import { type ApiFault, isForbidden, type Troubles } from './faults.ts';
 import type { Labels } from './objects.ts';
 import {
   CILIUM,
@@ -30,6 +30,8 @@ export type Ground = {
   readonly objection: Objection;
   /** Namespaces whose pods do not see the addresses of their clients, each with the reason. */
   readonly hidden: ReadonlyMap<string, string>;
+  /** Namespaces that may not be inspected. Nothing is known about them. */
+  readonly unread: Troubles;
 };
 type Finding = Promise<Result<Objection, ApiFault>>;
 
@@ -113,19 +115,38 @@ const isThere = async (
   return ok((items ?? []).length > 0);
 };
 
-const otherKinds = async (connection: Connection, namespaces: readonly string[]): Finding => {
+/** Takes a look at one namespace, unless that has been forbidden before. A namespace that is forbidden has no objection. */
+type Within = (namespace: string, look: () => Finding) => Finding;
+
+const within =
+  (unread: Map<string, ApiFault>, count: number): Within =>
+  async (namespace, look) => {
+    if (unread.has(namespace)) return ok(undefined);
+    const found = await look();
+    if (found.ok || !isForbidden(found.error)) return found;
+    unread.set(namespace, found.error);
+    return unread.size < count ? ok(undefined) : err([...unread.values()][0]!);
+  };
+
+const otherKinds = async (
+  connection: Connection,
+  namespaces: readonly string[],
+  inside: Within,
+): Finding => {
   const listed = await connection.call('list API groups', ({ groups }) => groups.getAPIVersions());
   if (!listed.ok) return listed;
   const served = new Set(listed.value.groups.map(({ name }) => name));
   for (const kind of OTHER_KINDS.filter(({ group }) => served.has(group))) {
     for (const namespace of kind.isNamespaced ? namespaces : [undefined]) {
-      const found = await isThere(connection, kind, namespace);
-      if (!found.ok) return found;
-      if (!found.value) continue;
-      const where = namespace === undefined ? '' : ` in ${namespace}`;
-      return ok(
-        `there are ${kind.plural}.${kind.group}${where}, which are judged beside NetworkPolicies: a policy of ours could open what they close; remove them or choose other namespaces`,
-      );
+      const look = async (): Finding => {
+        const found = await isThere(connection, kind, namespace);
+        if (!found.ok) return found;
+        const where = namespace === undefined ? '' : ` in ${namespace}`;
+        const objection = `there are ${kind.plural}.${kind.group}${where}, which are judged beside NetworkPolicies: a policy of ours could open what they close; remove them or choose other namespaces`;
+        return ok(found.value ? objection : undefined);
+      };
+      const found = await (namespace === undefined ? look() : inside(namespace, look));
+      if (!found.ok || found.value !== undefined) return found;
     }
   }
   return ok(undefined);
@@ -193,27 +214,34 @@ const hiddenIn = async (
   return read.ok ? ok(objection) : read;
 };
 
-/** Checks all preconditions of our policies, in the order in which an operator would fix them, and returns the first objection. */
+/**
+ * Checks all preconditions of our policies, in the order in which an operator would fix them, and returns the first objection. It fails
+ * if no namespace may be inspected.
+ */
 export const surveyGround = async (
   connection: Connection,
   options: GroundOptions,
 ): Promise<Result<Ground, ApiFault>> => {
   const { namespaces, cniEnforces, sourcesPreserved } = options;
+  const unread = new Map<string, ApiFault>();
+  const inside = within(unread, new Set(namespaces).size);
   const looks: (() => Finding)[] = [
     ...(cniEnforces ? [] : [() => plugin(connection)]),
-    () => otherKinds(connection, namespaces),
-    ...namespaces.map((namespace) => () => podsOf(connection, namespace, options)),
+    () => otherKinds(connection, namespaces, inside),
+    ...namespaces.map(
+      (namespace) => () => inside(namespace, () => podsOf(connection, namespace, options)),
+    ),
   ];
   const hidden = new Map<string, string>();
   for (const look of looks) {
     const found = await look();
     if (!found.ok) return found;
-    if (found.value !== undefined) return ok({ objection: found.value, hidden });
+    if (found.value !== undefined) return ok({ objection: found.value, hidden, unread });
   }
   for (const namespace of sourcesPreserved ? [] : namespaces) {
-    const found = await hiddenIn(connection, namespace, options);
+    const found = await inside(namespace, () => hiddenIn(connection, namespace, options));
     if (!found.ok) return found;
     if (found.value !== undefined) hidden.set(namespace, found.value);
   }
-  return ok({ objection: undefined, hidden });
+  return ok({ objection: undefined, hidden, unread });
 };

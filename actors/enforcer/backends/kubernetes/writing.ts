@@ -5,6 +5,7 @@
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backend.ts';
 import type { PolicyApi } from './api.ts';
+import { isForbidden, isRefusal, type Troubles } from './faults.ts';
 import {
   type Body,
   baseName,
@@ -20,8 +21,12 @@ import {
 import { allowsAllOf, groupsOf, holds, isAsAsked, type Seen, type Step, stepsOf } from './steps.ts';
 import { groupsFor, type Others } from './wanted.ts';
 
-/** All NetworkPolicies in the protected namespaces. */
-export type View = { readonly own: ReadonlyMap<string, readonly Seen[]>; readonly others: Others };
+/** All NetworkPolicies in the protected namespaces, except in those that may not be read. */
+export type View = {
+  readonly own: ReadonlyMap<string, readonly Seen[]>;
+  readonly others: Others;
+  readonly unread: Troubles;
+};
 
 /** Returns the objects that a group should have, given the foreign policies that exist. */
 export type Wanted = (group: Group) => readonly Body[];
@@ -44,9 +49,14 @@ export const readAll = async (
 ): Promise<Result<View, Fault>> => {
   const own = new Map<string, readonly Seen[]>();
   const others = new Map<string, readonly Seen[]>();
+  const unread = new Map<string, Fault>();
   for (const namespace of namespaces) {
     const listed = await api.list(namespace);
-    if (!listed.ok) return listed;
+    if (!listed.ok) {
+      if (!isForbidden(listed.error)) return listed;
+      unread.set(namespace, listed.error);
+      continue;
+    }
     own.set(
       namespace,
       listed.value.filter((seen) => isOurs(seen, site)),
@@ -56,7 +66,7 @@ export const readAll = async (
       listed.value.filter((seen) => !isOurs(seen, site)),
     );
   }
-  return ok({ own, others });
+  return ok({ own, others, unread });
 };
 
 const groupOf = (site: Site, namespace: string, name: string): Group | undefined =>
@@ -137,16 +147,14 @@ const carryOut = async (api: PolicyApi, steps: readonly Step[]): Promise<Result<
 };
 
 /** Returns a fault if a foreign object has a name that one of our objects needs. */
-const takenName = ({ others }: View, wanted: Wanted): Fault | undefined => {
-  for (const [namespace, policies] of others) {
-    const names = new Set(policies.map(({ name }) => name));
-    for (const group of groupsFor([namespace])) {
-      const taken = wanted(group).find(({ metadata }) => names.has(metadata.name));
-      if (taken === undefined) continue;
-      const { name } = taken.metadata;
-      const reason = `NetworkPolicy ${namespace}/${name} is not one of ours, but has the name of one: remove it`;
-      return { code: 'conflict', reason };
-    }
+const takenName = ({ others }: View, namespace: string, wanted: Wanted): Fault | undefined => {
+  const names = new Set(others.get(namespace)?.map(({ name }) => name));
+  for (const group of groupsFor([namespace])) {
+    const taken = wanted(group).find(({ metadata }) => names.has(metadata.name));
+    if (taken === undefined) continue;
+    const { name } = taken.metadata;
+    const reason = `NetworkPolicy ${namespace}/${name} is not one of ours, but has the name of one: remove it`;
+    return { code: 'conflict', reason };
   }
   return undefined;
 };
@@ -162,31 +170,47 @@ const lingering = (steps: readonly Step[]): Fault | undefined => {
   return undefined;
 };
 
-/** The desired objects are computed again after each read, because foreign policies may have appeared in the meantime. */
+/** Explains why a namespace still differs after the last round. `last` is the conflict of that round, if it had one. */
+const unsettled = (last: Fault | undefined): Fault => {
+  const reason = `somebody changes our NetworkPolicies as fast as they are written (${ROUNDS_MAX} times): ${last?.reason ?? 'they read back other than written, perhaps because of a mutating webhook or admission policy'}`;
+  return { code: last?.code ?? 'not-verified', reason };
+};
+
+/**
+ * The desired objects are computed again after each read, because foreign policies may have appeared in the meantime. A namespace that
+ * refuses is left as it is and returned with its fault, and the others are still written. An error is a failure of the server as a whole.
+ */
 export const settle = async (
   api: PolicyApi,
   site: Site,
   namespaces: readonly string[],
   wantedIn: (view: View) => Wanted,
-): Promise<Result<void, Fault>> => {
-  let last: Fault | undefined;
-  let kept: Fault | undefined;
-  for (let round = 0; round < ROUNDS_MAX; round++) {
-    const view = await readAll(api, site, namespaces);
+): Promise<Result<Troubles, Fault>> => {
+  const refused = new Map<string, Fault>();
+  const open = new Map<string, Fault>();
+  for (let round = 0; round < ROUNDS_MAX && (round === 0 || open.size > 0); round++) {
+    open.clear();
+    const left = namespaces.filter((namespace) => !refused.has(namespace));
+    const view = await readAll(api, site, left);
     if (!view.ok) return view;
+    for (const [namespace, fault] of view.value.unread) refused.set(namespace, fault);
     const wanted = wantedIn(view.value);
-    const taken = takenName(view.value, wanted);
-    if (taken !== undefined) return err(taken);
-    const steps = stepsFor(site, view.value, wanted).flat();
-    if (steps.length === 0) return ok(undefined);
-    const done = await carryOut(api, steps);
-    last = done.ok ? undefined : done.error;
-    if (last !== undefined && last.code !== 'conflict') return err(last);
-    kept = done.ok ? lingering(steps) : undefined;
+    for (const [namespace, own] of view.value.own) {
+      const taken = takenName(view.value, namespace, wanted);
+      if (taken !== undefined) {
+        refused.set(namespace, taken);
+        continue;
+      }
+      const steps = stepsFor(site, { own: new Map([[namespace, own]]) }, wanted).flat();
+      if (steps.length === 0) continue;
+      const done = await carryOut(api, steps);
+      if (done.ok) open.set(namespace, lingering(steps) ?? unsettled(undefined));
+      else if (done.error.code === 'conflict') open.set(namespace, unsettled(done.error));
+      else if (isRefusal(done.error)) refused.set(namespace, done.error);
+      else return done;
+    }
   }
-  if (kept !== undefined) return err(kept);
-  const reason = `somebody changes our NetworkPolicies as fast as they are written (${ROUNDS_MAX} times): ${last?.reason ?? 'they read back other than written, perhaps because of a mutating webhook or admission policy'}`;
-  return err({ code: last?.code ?? 'not-verified', reason });
+  return ok(new Map([...refused, ...open]));
 };
 
 /** Returns the groups that match the desired state exactly, and the number of our objects that differ from it. */
