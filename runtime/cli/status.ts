@@ -6,6 +6,7 @@ import {
   actorNodes,
   brakesOf,
   bystandersOf,
+  disagreementsOf,
   genesisOf,
   guardedOf,
   heightsOf,
@@ -48,6 +49,9 @@ export const statusText = (
   const bystanders = Object.entries(bystandersOf(tree)).map(([name, why]) => `  ${name}  ${why}`);
   const stalled = Object.entries(stalledOf(tree)).map(([name, why]) => `  ${name}  ${why}`);
   const others = Object.entries(othersOf(tree)).map(([name, how]) => `  ${name}  ${how}`);
+  const disagreements = Object.values(disagreementsOf(tree))
+    .flat()
+    .map((line) => `  ${line}`);
   const newest = notices
     .slice(-5)
     .map(({ atMs, topic, text }) => `  ${new Date(atMs).toISOString()}  ${topic}: ${text}`);
@@ -61,6 +65,7 @@ export const statusText = (
       `dead letters  ${status.deadLetters.total}`,
       ...(others.length === 0 ? [] : ['other nodes', ...others]),
       ...(stalled.length === 0 ? [] : ['committing nothing', ...stalled]),
+      ...(disagreements.length === 0 ? [] : ['nodes disagree', ...disagreements]),
       ...(brakes.length === 0 ? [] : ['enforcing nothing', ...brakes]),
       ...(limitations.length === 0 ? [] : ['limitations', ...limitations]),
       ...(unenforced.length === 0 ? [] : ['not enforced', ...unenforced]),
@@ -94,6 +99,7 @@ export const statusJson = (
   })),
   others: othersOf(tree),
   stalled: stalledOf(tree),
+  disagreements: disagreementsOf(tree),
   brakes: brakesOf(tree),
   limitations: limitationsOf(tree),
   unenforced: unenforcedOf(tree),

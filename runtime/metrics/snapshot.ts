@@ -2,7 +2,7 @@
  * The state of a running system at one moment, from which the report and the live view are made.
  */
 import type { TreeNode } from '../actor.ts';
-import { programPath } from '../remote/spread.ts';
+import { DISAGREEMENTS, programPath } from '../remote/spread.ts';
 import type { Distribution, MetricsReading } from './metrics.ts';
 
 export type ActorReading = {
@@ -105,6 +105,15 @@ export const othersOf = (tree: TreeNode): { readonly [node: string]: 'reached' |
         ? []
         : [[at, state === 'running' ? 'reached' : 'unreachable'] as const],
     ),
+  );
+
+/** On what each node that is reached disagrees with this one, by its name. Nodes that agree are left out. */
+export const disagreementsOf = (tree: TreeNode): { readonly [node: string]: readonly string[] } =>
+  Object.fromEntries(
+    everyActor(tree).flatMap(({ at, state, facts }) => {
+      const lines = state === 'running' ? facts?.[DISAGREEMENTS] : undefined;
+      return at !== undefined && lines ? [[at, lines.split('\n')] as const] : [];
+    }),
   );
 
 /** Restarts of all actors together. */

@@ -16,6 +16,8 @@ export type Hello = {
   readonly takesGuests?: true;
   /** The places of the actors for which the sender sends `load` items. A release without this field does not understand them. */
   readonly loads?: readonly number[];
+  /** The sender's name and address in its own topology, and its clock in Unix milliseconds. */
+  readonly self?: { readonly name: string; readonly address: string; readonly atMs: number };
   /** All actors in the sender's tree. Those that run on the sender have a fingerprint. */
   readonly actors: readonly { readonly path: string; readonly fingerprint?: string }[];
   /** The places of the receiver's actors whose layouts the sender requests, because their fingerprints differ from its own. */
@@ -30,6 +32,7 @@ export const helloOf = (
   wanted: readonly number[],
 ): Hello => ({
   ...{ ...given, layout: LAYOUT, hearsNoRoom: true, takesGuests: true, loads: stage.balanced() },
+  self: stage.self(),
   actors: stage
     .actors()
     .map(({ path, declaration }) =>

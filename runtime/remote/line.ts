@@ -11,6 +11,7 @@ import { CAUSE } from '../trace/ring.ts';
 import type { Outbox } from './attention.ts';
 import { Credit } from './credit.ts';
 import { Debts } from './debts.ts';
+import type { Compare } from './disagreements.ts';
 import { KEPT_BYTES } from './frames.ts';
 import { Guests } from './guests.ts';
 import { type Hello, helloOf, newSession } from './hello.ts';
@@ -36,6 +37,7 @@ export class Line implements Way, Outbox {
   private readonly stage: Stage;
   /** The frame's memory is reused after the call returns. */
   private readonly write: (frame: Uint8Array) => void;
+  private readonly compare: Compare;
   private session = newSession();
   private theirs = 0;
   isUp = false;
@@ -71,10 +73,11 @@ export class Line implements Way, Outbox {
   /** The peer has violated the protocol, and its connection has not been closed yet. */
   private isRefused = false;
 
-  constructor(name: string, stage: Stage, write: (frame: Uint8Array) => void) {
+  constructor(name: string, stage: Stage, write: (frame: Uint8Array) => void, compare: Compare) {
     this.name = name;
     this.stage = stage;
     this.write = write;
+    this.compare = compare;
     this.roster = new Roster(name, stage, []);
     this.leftovers = new Leftovers(stage);
     this.loads = new Loads(stage, (item) => this.send(item));
@@ -115,7 +118,10 @@ export class Line implements Way, Outbox {
   private hear(frame: Uint8Array): void {
     const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
     if (frame[0] === HELLO) {
-      return this.met(JSON.parse(Buffer.from(frame.subarray(1)).toString()) as Hello);
+      const hello = JSON.parse(Buffer.from(frame.subarray(1)).toString()) as Hello;
+      this.met(hello);
+      if (this.isUp) this.compare(hello, this.roster.misfits());
+      return;
     }
     if (frame[0] !== ITEMS || !this.isUp || view.getUint32(1) !== this.session) return;
     // A broken stream may have lost or duplicated a frame. The sender notices the break and begins a new session, whose greeting
@@ -126,7 +132,7 @@ export class Line implements Way, Outbox {
   }
 
   /** `wanted`: the places of our actors whose layouts the other side has asked for. */
-  private greet(wanted: readonly number[] = []): void {
+  greet(wanted: readonly number[] = []): void {
     const { stage, session, theirs: known } = this;
     const hello = helloOf(stage, { session, known, wants: this.roster.wants() }, wanted);
     this.write(Buffer.concat([Buffer.from([HELLO]), Buffer.from(jsonOf(hello))]));

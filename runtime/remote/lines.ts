@@ -5,6 +5,7 @@ import type { Network } from '../p2p/network.ts';
 import type { Nodes } from '../spec.ts';
 import type { Outbox } from './attention.ts';
 import { type ChannelSettings, openChannels } from './channels.ts';
+import { comparing, GREETING_MS } from './disagreements.ts';
 import { Line } from './line.ts';
 import { listeningOf } from './listening.ts';
 import { type Ground, Stage } from './stage.ts';
@@ -26,6 +27,14 @@ const outboxOf = (lines: readonly Line[]): Outbox => ({
   },
 });
 
+/** A greeting within a session changes nothing, in earlier releases too. It only shows the other node our clock. */
+const keepGreeting = ({ shell }: Ground, lines: readonly Line[]): void => {
+  const timer = setInterval(() => {
+    if (shell.stopped) return clearInterval(timer);
+    for (const line of lines) if (line.isUp) line.greet();
+  }, GREETING_MS).unref();
+};
+
 /**
  * Listens and maintains a line to each other node. Rejects with a ListenError if the address cannot be bound. Tests pass a network
  * with random faults as `open`.
@@ -42,9 +51,9 @@ export const openLines = async (
   const stage = new Stage({ ...ground, host }, declarations);
   const others = all.filter(({ name }) => name !== me);
   const lines = new Map(
-    others.map(({ name }) => {
-      const write = (frame: Uint8Array): void => network.send(name, frame);
-      return [name, new Line(name, stage, write)] as const;
+    others.map((node) => {
+      const write = (frame: Uint8Array): void => network.send(node.name, frame);
+      return [node.name, new Line(node.name, stage, write, comparing(stage, me, node))] as const;
     }),
   );
   const isRestarted = others.some(({ name }) => stage.incarnation(stage.programOf(name)) > 0);
@@ -57,6 +66,7 @@ export const openLines = async (
     }
   };
   setTimeout(miss, unreachableMs).unref();
+  keepGreeting(ground, [...lines.values()]);
   ground.wiring.parted = (actors) => {
     for (const { travellers } of lines.values()) travellers.part(actors);
   };

@@ -55,9 +55,20 @@ export class Roster {
     const path = this.stage.pathOf(index);
     const place = this.places.get(index) ?? -1;
     if (this.actors[place]?.fingerprint === undefined) return `${this.name} runs no ${path}`;
-    const theirs = this.layouts.get(place);
+    return this.misfitOf(index);
+  }
+
+  /** The reasons why actors that do run on the peer cannot be reached. */
+  misfits(): readonly string[] {
+    return this.stage.standInsOf(this.name).flatMap((index) => this.misfitOf(index) ?? []);
+  }
+
+  private misfitOf(index: number): string | undefined {
+    const theirs = this.layoutOf(index);
     const fault = theirs && misfit(this.stage.declarationOf(index), theirs);
-    return fault && `${path} on ${this.name} runs an incompatible release: ${fault}`;
+    return (
+      fault && `${this.stage.pathOf(index)} on ${this.name} runs an incompatible release: ${fault}`
+    );
   }
 
   /**

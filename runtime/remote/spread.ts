@@ -7,6 +7,8 @@ const GROUP = 'nodes';
 /** An actor with this `thread` runs on the network thread, so its remote messages need not wake another thread. */
 export const SPEAKING = `.${GROUP}`;
 export const programPath = (node: string): string => `${GROUP}.${node}`;
+/** The fact of another node's program that lists, a line each, on what that node and this one disagree. */
+export const DISAGREEMENTS = 'disagreements';
 /** Like all modules, this one is identified by the URL of its source (own-modules.ts). */
 const PROGRAM = new URL('program.ts', new URL('./', import.meta.url)).href;
 

@@ -17,7 +17,7 @@ import type { Telling } from '../thread/telling.ts';
 import { SWITCHES } from '../trace/sight.ts';
 import { Attention, type Outbox } from './attention.ts';
 import { freeAnswersOf } from './free-answers.ts';
-import { programPath } from './spread.ts';
+import { DISAGREEMENTS, programPath } from './spread.ts';
 
 /** What the thread gives to its stand-ins. */
 export type Ground = Birthplace & {
@@ -51,6 +51,28 @@ export class Stage {
       const declaration = this.declarations.get(index);
       return declaration === undefined ? { path } : { path, declaration };
     });
+  }
+
+  /** This node as it presents itself to the others. */
+  self(): { readonly name: string; readonly address: string; readonly atMs: number } {
+    const { me, all } = this.ground.setup.nodes!;
+    return { name: me, address: all.find(({ name }) => name === me)!.address, atMs: unixMs() };
+  }
+
+  /** The node of each actor of the topology, by path. */
+  placement(): ReadonlyMap<string, string> {
+    const { places, nodes } = this.ground.setup;
+    return new Map(
+      places.flatMap(({ path, origin, at = nodes!.me }) =>
+        origin === undefined && path !== programPath(at) ? [[path, at]] : [],
+      ),
+    );
+  }
+
+  /** Tells `status` on what this node and another one disagree. */
+  disagree(node: string, lines: readonly string[]): void {
+    const event = { kind: 'fact', name: DISAGREEMENTS, value: lines.join('\n') } as const;
+    this.ground.telling.now({ kind: 'signal', actor: this.programOf(node), event, atMs: unixMs() });
   }
 
   /** Returns -1 for an actor that runs neither here nor on that node. */

@@ -39,6 +39,7 @@ const node = (name: string, own: number, scorer: Declaration, other: () => Node)
       PATHS.map((path, k) => (k === own ? { path, declaration: declarations[k] } : { path })),
     indexOf: (path: string) => PATHS.indexOf(path),
     standInsOf: () => [1 - own],
+    self: () => undefined,
     programOf: () => -1,
     residents: () => [own],
     incarnation: () => 0,
@@ -54,7 +55,13 @@ const node = (name: string, own: number, scorer: Declaration, other: () => Node)
     log: (_: string, text: string) => log.push(text),
   };
   const write = (frame: Uint8Array): void => void other().inbox.push(frame.slice());
-  return { line: new Line(name, stage as unknown as Stage, write), inbox, said, log, ignored };
+  return {
+    line: new Line(name, stage as unknown as Stage, write, () => {}),
+    inbox,
+    said,
+    log,
+    ignored,
+  };
 };
 
 /** Until neither has anything to say. */
