@@ -17,6 +17,7 @@ import { lineOf, type Member } from './member.ts';
 import { Newcomers } from './newcomers.ts';
 import type { Population } from './population.ts';
 import { isRemote, isSpared, revivedBy } from './stand-ins.ts';
+import { Starts } from './starts.ts';
 import { endEmptyThreads, isAlive, markLeaving, stopActor } from './stopping.ts';
 import { groupAt } from './supervision-tree.ts';
 
@@ -45,7 +46,6 @@ export type SupervisionListener = {
 };
 
 export class Supervision {
-  private readonly strategy: SupervisorSpec['strategy'];
   private readonly judgement: Judgement;
   private readonly population: Population;
   private readonly on: SupervisionListener;
@@ -54,10 +54,7 @@ export class Supervision {
   /** External requests, which are carried out between two decisions. */
   private readonly asked: { readonly work: () => Promise<void>; readonly done: () => void }[] = [];
   private readonly newcomers = new Newcomers();
-  /** Actors that should run and do not, and when they may be started. */
-  private readonly wanted = new Map<Member, number>();
-  /** Starts under way. */
-  private readonly busy = new Map<Member, Promise<void>>();
+  private readonly starts: Starts;
   /** No more decisions are taken, and nobody is started. */
   halted = false;
   private working = false;
@@ -73,8 +70,8 @@ export class Supervision {
   private beganMs = 0;
 
   constructor(root: SupervisorSpec, population: Population, seed: number, on: SupervisionListener) {
-    this.strategy = root.strategy;
     this.first = new FirstStart(root);
+    this.starts = new Starts(root, population, this.first, this.newcomers);
     this.judgement = new Judgement(root, { seed, direct: on.direct });
     this.population = population;
     this.on = on;
@@ -99,7 +96,7 @@ export class Supervision {
   /** Starts these actors in order, now that their modules are loaded. */
   loaded(members: readonly Member[]): void {
     this.newcomers.loaded(members);
-    for (const member of members) this.wanted.set(member, 0);
+    for (const member of members) this.starts.wanted.set(member, 0);
     this.wake();
   }
 
@@ -110,7 +107,7 @@ export class Supervision {
   /** Stops these actors permanently, in reverse order. */
   remove(members: readonly Member[]): Promise<void> {
     return this.between(async () => {
-      for (const m of members) this.wanted.delete(m);
+      for (const m of members) this.starts.wanted.delete(m);
       this.newcomers.forget(members);
       for (const m of [...members].reverse()) {
         if (this.population.isGone(m)) continue;
@@ -137,7 +134,7 @@ export class Supervision {
     };
     this.beganMs = performance.now();
     void this.first.inForeground.then(up, () => {}); // Callers that await the start get the error.
-    for (const m of this.population.members) this.wanted.set(m, 0);
+    for (const m of this.population.members) this.starts.wanted.set(m, 0);
     this.wake();
   }
 
@@ -217,7 +214,7 @@ export class Supervision {
     await this.work;
     for (const { done } of this.asked.splice(0)) done();
     this.newcomers.close();
-    await Promise.allSettled(this.busy.values());
+    await Promise.allSettled(this.starts.busy.values());
   }
 
   private wake(): void {
@@ -248,8 +245,12 @@ export class Supervision {
     }
     if (this.halted) return;
     const nowMs = performance.now();
-    this.startDue(nowMs);
-    if (this.wanted.size === 0 && this.busy.size === 0 && this.first.end()) {
+    this.starts.beginDue(
+      nowMs,
+      (m) => this.start(m),
+      () => this.wake(),
+    );
+    if (this.starts.isIdle && this.first.end()) {
       // Spares are delayed for as long as the start took, so that the actors' first work has priority.
       this.population.fillSpares(nowMs - this.beganMs);
     }
@@ -258,7 +259,7 @@ export class Supervision {
     if (isKnown && this.isUp) this.grants.renew();
     clearTimeout(this.timer);
     // Actors that are already due need no timer. They wait for other actors, whose start or end triggers a turn.
-    const nextMs = Math.min(...[...this.wanted.values()].filter((ms) => ms > nowMs));
+    const nextMs = Math.min(...[...this.starts.wanted.values()].filter((ms) => ms > nowMs));
     if (nextMs === Number.POSITIVE_INFINITY) return;
     this.timer = setTimeout(() => this.wake(), Math.max(1, nextMs - performance.now()));
   }
@@ -285,7 +286,7 @@ export class Supervision {
   private async renew(member: Member): Promise<void> {
     if (member.state !== 'running') return; // The actor has died meanwhile, and its supervisor handles that.
     await this.end(member);
-    this.wanted.set(member, performance.now());
+    this.starts.wanted.set(member, performance.now());
   }
 
   private async end(m: Member, forGood = false): Promise<void> {
@@ -296,11 +297,11 @@ export class Supervision {
     const find = (paths: readonly string[]): Member[] =>
       paths.map((p) => this.byPath.get(p)!).filter((m) => !isSpared(m));
     for (const path of plan.escalated) this.on.report({ kind: 'escalated', path });
-    const stopped = find(plan.stop).filter((m) => m.state === 'running' || this.busy.has(m));
+    const stopped = find(plan.stop).filter((m) => m.state === 'running' || this.starts.busy.has(m));
     const gone = find(plan.gone);
     for (const m of stopped) await this.end(m, gone.includes(m));
     for (const m of gone) {
-      this.wanted.delete(m);
+      this.starts.wanted.delete(m);
       this.first.settle(m.place.path);
       m.state = isFailure(reason) ? 'failed' : 'stopped';
       this.on.unread(m, this.population.end(m, true));
@@ -308,7 +309,7 @@ export class Supervision {
     }
     this.on.left(gone);
     const notBeforeMs = performance.now() + plan.delayMs;
-    for (const m of find(plan.start)) this.wanted.set(m, notBeforeMs);
+    for (const m of find(plan.start)) this.starts.wanted.set(m, notBeforeMs);
     this.isStopping = false;
     await this.clear([...dead, ...stopped, ...gone], plan.escalated.length > 0);
     if (plan.system === 'goes on') return;
@@ -318,48 +319,12 @@ export class Supervision {
 
   /** Ends empty threads. After an escalation, restarting actors get new threads, which may help where a new state did not. */
   private async clear(members: readonly Member[], escalated: boolean): Promise<void> {
-    const isDue = (m: Member): boolean => !escalated && this.wanted.has(m);
+    const isDue = (m: Member): boolean => !escalated && this.starts.wanted.has(m);
     for (const m of await endEmptyThreads(this.population, members, isDue)) this.on.stuck(m);
   }
 
-  /** Members of one group restart one after the other: a child of the root, or the actors of a thread. */
-  private group(m: Member): string {
-    if (this.strategy !== 'one_for_one') return '';
-    const [top, ...below] = m.place.path.split('.');
-    return below.length === 0 ? `thread ${m.place.thread}` : top!;
-  }
-
-  /** First starts follow their own order and may overlap, but a restart never overlaps with another start in its group. */
-  private mayBegin(m: Member): boolean {
-    if (this.busy.has(m)) return false;
-    if (this.first.awaits(m.place.path) && !this.first.mayBegin(m.place.path)) return false;
-    if (!this.newcomers.mayBegin(m)) return false;
-    const group = this.group(m);
-    return ![...this.busy.keys()].some(
-      (other) => this.group(other) === group && !(this.isNew(m) && this.isNew(other)),
-    );
-  }
-
-  /** Whether the actor has yet to start for the first time. */
-  private isNew(m: Member): boolean {
-    return this.newcomers.has(m) || this.first.awaits(m.place.path);
-  }
-
-  private startDue(nowMs: number): void {
-    for (const m of this.population.members) {
-      const notBeforeMs = this.wanted.get(m);
-      if (notBeforeMs === undefined || notBeforeMs > nowMs || !this.mayBegin(m)) continue;
-      this.wanted.delete(m);
-      const work = this.start(m).finally(() => {
-        this.busy.delete(m);
-        this.wake();
-      });
-      this.busy.set(m, work);
-    }
-  }
-
   private async start(m: Member): Promise<void> {
-    const again = !this.isNew(m);
+    const again = !this.starts.isNew(m);
     this.grants.learn(m);
     try {
       if (!(await this.population.start(m))) return;
@@ -376,7 +341,7 @@ export class Supervision {
     this.first.settle(path);
     this.newcomers.began(m);
     this.grants.began(m);
-    for (const standIn of revivedBy(this.population, m)) this.wanted.set(standIn, 0);
+    for (const standIn of revivedBy(this.population, m)) this.starts.wanted.set(standIn, 0);
     this.on.report({ kind: 'started', path, incarnation: this.population.incarnation(m) });
     if (again) this.on.report({ kind: 'restarted', path, restarts: ++m.restarts });
   }

@@ -1,0 +1,70 @@
+/** The starts that are due or under way, and which of them may overlap. */
+import type { SupervisorSpec } from '../spec.ts';
+import type { FirstStart } from './first-start.ts';
+import type { Member } from './member.ts';
+import type { Newcomers } from './newcomers.ts';
+import type { Population } from './population.ts';
+
+export class Starts {
+  /** Actors that should run and do not, and when they may be started. */
+  readonly wanted = new Map<Member, number>();
+  /** Starts under way. */
+  readonly busy = new Map<Member, Promise<void>>();
+  private readonly strategy: SupervisorSpec['strategy'];
+  private readonly population: Population;
+  private readonly first: FirstStart;
+  private readonly newcomers: Newcomers;
+
+  constructor(
+    root: SupervisorSpec,
+    population: Population,
+    first: FirstStart,
+    newcomers: Newcomers,
+  ) {
+    this.strategy = root.strategy;
+    this.population = population;
+    this.first = first;
+    this.newcomers = newcomers;
+  }
+
+  get isIdle(): boolean {
+    return this.wanted.size === 0 && this.busy.size === 0;
+  }
+
+  /** Whether the actor has yet to start for the first time. */
+  isNew(m: Member): boolean {
+    return this.newcomers.has(m) || this.first.awaits(m.place.path);
+  }
+
+  /** Calls `start` for each actor that is due and may begin, and `over` whenever one of those starts has settled. */
+  beginDue(nowMs: number, start: (m: Member) => Promise<void>, over: () => void): void {
+    for (const m of this.population.members) {
+      const notBeforeMs = this.wanted.get(m);
+      if (notBeforeMs === undefined || notBeforeMs > nowMs || !this.mayBegin(m)) continue;
+      this.wanted.delete(m);
+      const work = start(m).finally(() => {
+        this.busy.delete(m);
+        over();
+      });
+      this.busy.set(m, work);
+    }
+  }
+
+  /** Members of one group restart one after the other: a child of the root, or the actors of a thread. */
+  private group(m: Member): string {
+    if (this.strategy !== 'one_for_one') return '';
+    const [top, ...below] = m.place.path.split('.');
+    return below.length === 0 ? `thread ${m.place.thread}` : top!;
+  }
+
+  /** First starts follow their own order and may overlap, but a restart never overlaps with another start in its group. */
+  private mayBegin(m: Member): boolean {
+    if (this.busy.has(m)) return false;
+    if (this.first.awaits(m.place.path) && !this.first.mayBegin(m.place.path)) return false;
+    if (!this.newcomers.mayBegin(m)) return false;
+    const group = this.group(m);
+    return ![...this.busy.keys()].some(
+      (other) => this.group(other) === group && !(this.isNew(m) && this.isNew(other)),
+    );
+  }
+}
