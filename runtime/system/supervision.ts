@@ -55,6 +55,8 @@ export class Supervision {
   private readonly asked: { readonly work: () => Promise<void>; readonly done: () => void }[] = [];
   private readonly newcomers = new Newcomers();
   private readonly starts: Starts;
+  /** Actors that were stopped on request. They stay in the tree for a moment, so a plan may still name them. */
+  private readonly removed = new WeakSet<Member>();
   /** No more decisions are taken, and nobody is started. */
   halted = false;
   private working = false;
@@ -107,7 +109,10 @@ export class Supervision {
   /** Stops these actors permanently, in reverse order. */
   remove(members: readonly Member[]): Promise<void> {
     return this.between(async () => {
-      for (const m of members) this.starts.wanted.delete(m);
+      for (const m of members) {
+        this.starts.wanted.delete(m);
+        this.removed.add(m);
+      }
       this.newcomers.forget(members);
       for (const m of [...members].reverse()) {
         if (this.population.isGone(m)) continue;
@@ -294,8 +299,10 @@ export class Supervision {
   }
 
   private async carryOut(plan: Plan, reason: Reason, dead: readonly Member[]): Promise<void> {
+    // Children leave the tree at any time, also while the plan is carried out.
+    const { byPath } = this;
     const find = (paths: readonly string[]): Member[] =>
-      paths.map((p) => this.byPath.get(p)!).filter((m) => !isSpared(m));
+      paths.flatMap((p) => byPath.get(p) ?? []).filter((m) => !this.removed.has(m) && !isSpared(m));
     for (const path of plan.escalated) this.on.report({ kind: 'escalated', path });
     const stopped = find(plan.stop).filter((m) => m.state === 'running' || this.starts.busy.has(m));
     const gone = find(plan.gone);

@@ -1,0 +1,59 @@
+/** Restarts that cross stops, crashes and the ends of threads. Each test holds an actor at the point where the race happens. */
+import { setEnvironmentData } from 'node:worker_threads';
+import { afterEach, expect, test } from 'vitest';
+import { at } from '#runtime/actor.ts';
+import type { ActorSpec, ChildSpec } from '#runtime/spec.ts';
+import { actor, supervisor, type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
+import { fixture } from './driver.ts';
+import { type Gate, GO, gated, HOLD, HOLDING, WORDS, wordOf } from './fixtures/gated.ts';
+import { numbersOf } from './scripts.ts';
+
+let system: TestSystem;
+let orders: Int32Array;
+afterEach(async () => {
+  expect((await system.end()).reason).toBe('asked');
+});
+
+const begin = async (children: readonly ChildSpec[]): Promise<void> => {
+  orders = new Int32Array(new SharedArrayBuffer(WORDS * 4));
+  setEnvironmentData('gated', orders);
+  system = await testSystem(children);
+};
+const line = (name: string, more: Partial<ActorSpec> = {}) =>
+  actor(name, fixture('gated'), { actor: 'gated', thread: '.h', ...more });
+const host = (more: Partial<ActorSpec> = {}) => line('h', { thread: 'own', ...more });
+const to = (path: string) => at(gated, `.${path}`);
+
+const order = (path: string, gate: Gate, what: number): void => {
+  Atomics.store(orders, wordOf(path, gate), what);
+  Atomics.notify(orders, wordOf(path, gate));
+};
+/** Calls `act`, and resolves when that has brought the actor to the gate. */
+const hold = async (path: string, gate: Gate, act: () => unknown): Promise<void> => {
+  order(path, gate, HOLD);
+  act();
+  await until(() => Atomics.load(orders, wordOf(path, gate)) === HOLDING);
+};
+const crashes = () =>
+  system.seen.flatMap((e) => (e.kind === 'crash' ? `${e.crash.path} ${e.crash.reason}` : []));
+const opened = (path: string): number => numbersOf(system, path)?.counters.opened ?? 0;
+/** Resolves when all actors run and this one has started so often, or when the system is stopping. */
+const settled = (path: string, starts: number) =>
+  until(() => {
+    if (system.seen.some(({ kind }) => kind === 'phase')) return true;
+    const signals = system.seen.filter((e) => e.kind === 'signal' && e.path === path);
+    const { actors } = system.metrics();
+    return signals.length >= starts && actors.every(({ state }) => state === 'running');
+  });
+
+test('a group restarts without the child that was being stopped when its sibling crashed', async () => {
+  await begin([host(), supervisor('g', [line('a'), line('b')], 'one_for_all')]);
+  await system.start(gated, { name: 'c', under: 'g', module: fixture('gated'), thread: '.h' });
+  await hold('g.c', 'close', () => system.stop(to('g.c')));
+  await system.tell(to('g.a'), { kind: 'fall' });
+  await until(() => crashes().length === 1);
+  order('g.c', 'close', GO);
+  await settled('g.b', 2);
+  expect(system.metrics().actors.map(({ path }) => path)).toEqual(['h', 'g.a', 'g.b']);
+  expect(opened('g.b')).toBe(2);
+});
