@@ -7,7 +7,6 @@ import { type ControlServer, serveControl } from './control/control.ts';
 import { type Inside, insideOf } from './control/inside.ts';
 import { orphanWarnings } from './durable/orphans.ts';
 import type { Crash, RuntimeEvent } from './events.ts';
-import type { Dump } from './flight/report.ts';
 import { openWitness, type Witness } from './flight/witness.ts';
 import {
   figuresOf,
@@ -28,7 +27,7 @@ import { Deciders } from './system/deciders.ts';
 import { Drains } from './system/drains.ts';
 import { GuestPlaces } from './system/guests.ts';
 import { heapWarnings } from './system/heap-flags.ts';
-import type { Member } from './system/member.ts';
+import { isOutdated, type Member } from './system/member.ts';
 import { Population } from './system/population.ts';
 import { type ProgramCalls, programCalls } from './system/program-calls.ts';
 import { ProgramTells } from './system/program-tells.ts';
@@ -37,7 +36,7 @@ import type { Stopped, System } from './system/running-system.ts';
 import { hurried, STOP_MS, shutDown } from './system/shutdown.ts';
 import { isAlive } from './system/stopping.ts';
 import { Supervision } from './system/supervision.ts';
-import type { CrashOutcome, ThreadEvent } from './system/thread.ts';
+import type { ThreadEvent } from './system/thread.ts';
 import type { End, Thread, ThreadExit } from './system/threads.ts';
 import { SILENT_MS, starvedText, type Watchdog, watchOver } from './system/watchdog.ts';
 import { widenYoungHeaps } from './thread/heaps.ts';
@@ -246,11 +245,12 @@ class Running {
   private onThread(event: ThreadEvent): void {
     switch (event.kind) {
       case 'crash':
-        return this.onCrash(event.crash, event.outcome, event.dump);
+        return this.onCrash(event);
       case 'restarted':
-        return this.supervision.returned(this.population.census.member(event.actor));
       case 'ended': {
         const member = this.population.census.member(event.actor);
+        if (isOutdated(member, event.start)) return;
+        if (event.kind === 'restarted') return this.supervision.returned(member);
         if (!this.drains.end(member)) this.supervision.died([member], event.reason);
         return;
       }
@@ -289,7 +289,7 @@ class Running {
     this.report({ kind: 'signal', path, event, atMs });
   }
 
-  private onCrash(crash: Crash, outcome: CrashOutcome, dump: Dump | undefined): void {
+  private onCrash({ crash, outcome, dump, start }: ThreadEvent & { kind: 'crash' }): void {
     const member = this.population.census.member(crash.actor);
     // A crash that ends its thread already has a report, of the preceding crash or failed start. A full disk has no room for one.
     if (outcome !== 'ends' && crash.reason !== 'no-room') {
@@ -297,6 +297,7 @@ class Running {
     }
     this.report({ kind: 'crash', crash, atMs: unixMs() });
     this.watchdog.sweep();
+    if (outcome !== 'ends' && isOutdated(member, start)) return;
     switch (outcome) {
       case 'restarts':
         return this.supervision.returns(member);

@@ -41,6 +41,7 @@ const memberOf = ({ spec }: Entry, place: ActorPlace): Member => ({
   ...(place.origin === undefined ? {} : { sinceMs: unixMs() }),
   state: 'starting',
   restarts: 0,
+  starts: 0,
 });
 
 /** The list of members is replaced at each change, and paths are looked up for every log line and fact. */

@@ -13,11 +13,17 @@ export type Member = {
   readonly sinceMs?: number;
   state: 'starting' | 'running' | 'stopping' | 'stopped' | 'failed';
   restarts: number;
+  /** How often the main thread has started it. */
+  starts: number;
   /** The layouts of its messages (sendings.ts), once its first thread has reported them. */
   layouts?: string;
   /** The name of its module's own address, which is reported with the layouts. */
   address?: string;
 };
+
+/** Events and answers use different ports, so the report of an actor's end can arrive after it has been closed and started again. */
+export const isOutdated = (member: Member, start: number | undefined): boolean =>
+  start !== undefined && start !== member.starts;
 
 /** The path of the child with which these actors were started at run time. */
 export const lineOf = ([first]: readonly Member[]): string => first?.place.origin ?? '';

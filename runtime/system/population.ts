@@ -272,7 +272,7 @@ export class Population {
     if (isHere) this.register.open(index);
     // A new thread gets all calls together, so that it wakes up once instead of three times.
     const laid = home ? [] : this.brief(thread);
-    const work = Promise.all([...laid, thread.control.open(index)]);
+    const work = Promise.all([...laid, thread.control.open(index, ++member.starts)]);
     await whileAlive(thread, work, `${path}: start`, START_DEADLINE_MS);
     if (member.state !== 'starting') return false;
     if (!thread.alive()) throw new Error(`${path}: its thread was ended while it started`);

@@ -193,8 +193,8 @@ export type ThreadControl = {
   part(actors: readonly number[]): boolean;
   /** Gives the thread of the stand-ins the protocols of this node's actors. The thread then connects to the other nodes. */
   spread(declarations: readonly (readonly [number, Declaration])[]): Promise<void>;
-  /** Opens the io and starts the core of one actor. */
-  open(actor: number): Promise<void>;
+  /** Opens the io and starts the core of one actor. `start` is the number of this start (`Member.starts`). */
+  open(actor: number, start?: number): Promise<void>;
   /** Calls the core's drain, or returns false if it has none. An 'ended' event reports the end of the drain. */
   drain(actor: number): boolean;
   /** Stops handling messages and closes the io. Waits for the io to close unless `waits` is false. */
@@ -251,18 +251,21 @@ export type ThreadEvent =
       readonly kind: 'crash';
       readonly crash: Crash;
       readonly outcome: CrashOutcome;
+      /** The latest start of the actor that the thread had begun when this happened. */
+      readonly start?: number | undefined;
       readonly dump: Dump | undefined;
     }
   /** The crash dump of an actor that failed to start. The failure itself is reported separately. */
   | { readonly kind: 'dumped'; readonly crash: Crash; readonly dump: Dump | undefined }
   /** The incarnation that the thread started by itself is running. */
-  | { readonly kind: 'restarted'; readonly actor: number }
+  | { readonly kind: 'restarted'; readonly actor: number; readonly start?: number | undefined }
   | { readonly kind: 'linked'; readonly link: Link }
   | { readonly kind: 'echo' }
   | {
       readonly kind: 'ended';
       readonly actor: number;
       readonly reason: 'normal' | 'halt';
+      readonly start?: number | undefined;
       readonly text: string;
     }
   | {

@@ -155,9 +155,10 @@ export class Residence implements ThreadControl {
     await openLines(ground, setup.nodes!, new Map(declarations));
   }
 
-  open(actor: number): Promise<void> {
+  open(actor: number, start?: number): Promise<void> {
     if (this.setup.places[actor]!.at !== undefined) return Promise.resolve(); // A stand-in starts with its remote node.
     return this.inTurn(actor, async () => {
+      this.telling.opening(actor, start);
       await this.loading;
       await this.begin(actor);
       // Identify the thread before the actor's work can block it. Only then do deadlines exclude its waits for a processor.

@@ -57,3 +57,16 @@ test('a group restarts without the child that was being stopped when its sibling
   expect(system.metrics().actors.map(({ path }) => path)).toEqual(['h', 'g.a', 'g.b']);
   expect(opened('g.b')).toBe(2);
 });
+
+test.each(['fall', 'end'] as const)(
+  'the report of a "%s" that is read after a restart does not count for the new incarnation',
+  async (kind) => {
+    await begin([host(), line('a', { shutdownMs: 'brutal_kill' })]);
+    await hold('a', 'step', () => system.tell(to('a'), { kind }));
+    await system.inside.restart('a');
+    await until(() => numbersOf(system, 'a')?.state === 'starting');
+    order('a', 'step', GO);
+    await settled('a', 2);
+    expect(opened('a')).toBe(2);
+  },
+);
