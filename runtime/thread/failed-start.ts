@@ -1,4 +1,5 @@
 /** Cleans up after an actor whose `init` or `start` has thrown. The failure itself is reported by whoever has opened the actor. */
+import { codeOf, DISK_READ_ONLY, isDiskRefusal } from '#native/disk-refusal.ts';
 import { dumpOf, dumpOfInit } from '../flight/report.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
@@ -31,6 +32,13 @@ export const dumpedStart = (mailbox: Mailbox, error: unknown): ThreadEvent => {
   const reason = crashReason(error);
   const crash = { actor, path, reason, kind: 'start', trace: out.traceId(), ...thrown(error) };
   return { kind: 'dumped', crash, dump: dumpOf(mailbox, 'start', error) };
+};
+
+/** The main thread gets the name of the error but not its code, so the name has to say that the disk has refused a write. */
+export const rethrowNamed = (error: unknown): never => {
+  if (!(error instanceof Error) || !isDiskRefusal(error) || codeOf(error) === '') throw error;
+  const name = codeOf(error) === DISK_READ_ONLY ? 'DiskReadOnlyError' : 'DiskFullError';
+  throw Object.assign(new Error(error.message), { name, stack: error.stack });
 };
 
 /** Closes the actor and its io. That must precede the report of the failure, at which the thread may be ended. */

@@ -36,7 +36,7 @@ import type {
 import { Sight } from '../trace/sight.ts';
 import type { TapSpec } from '../trace/tap.ts';
 import { beginDrain, isDraining } from './draining.ts';
-import { bornOrDumped, closeUnstarted, dumpedStart } from './failed-start.ts';
+import { bornOrDumped, closeUnstarted, dumpedStart, rethrowNamed } from './failed-start.ts';
 import { type Fall, hostOf, logFailedClose, thrown } from './host.ts';
 import { type Loaded, loadStaying, protocolOf, sendingsOfAll } from './loading.ts';
 import { type Passivation, passivate } from './passivation.ts';
@@ -160,7 +160,7 @@ export class Residence implements ThreadControl {
     return this.inTurn(actor, async () => {
       this.telling.opening(actor, start);
       await this.loading;
-      await this.begin(actor);
+      await this.begin(actor).catch(rethrowNamed);
       // Identify the thread before the actor's work can block it. Only then do deadlines exclude its waits for a processor.
       setImmediate(() => this.custody.identify());
     });

@@ -5,7 +5,7 @@ import { at } from '#runtime/actor.ts';
 import type { ActorSpec, ChildSpec } from '#runtime/spec.ts';
 import { actor, supervisor, type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
-import { type Gate, GO, gated, HOLD, HOLDING, WORDS, wordOf } from './fixtures/gated.ts';
+import { FULL, type Gate, GO, gated, HOLD, HOLDING, WORDS, wordOf } from './fixtures/gated.ts';
 import { numbersOf } from './scripts.ts';
 
 let system: TestSystem;
@@ -70,3 +70,11 @@ test.each(['fall', 'end'] as const)(
     expect(opened('a')).toBe(2);
   },
 );
+
+test('a start that fails with a plain ENOSPC has failed for want of room', async () => {
+  await begin([host()]);
+  order('h', 'open', FULL);
+  await system.inside.restart('h');
+  await settled('h', 2);
+  expect(crashes()).toEqual(['h no-room']);
+});
