@@ -36,11 +36,19 @@ export class Starts {
     return this.newcomers.has(m) || this.first.awaits(m.place.path);
   }
 
-  /** Calls `start` for each actor that is due and may begin, and `over` whenever one of those starts has settled. */
+  /** Calls `start` for each actor that is due and may begin, and `over` whenever something has settled that others may wait for. */
   beginDue(nowMs: number, start: (m: Member) => Promise<void>, over: () => void): void {
+    const held = new Set<string>();
     for (const m of this.population.members) {
       const notBeforeMs = this.wanted.get(m);
       if (notBeforeMs === undefined || notBeforeMs > nowMs || !this.mayBegin(m)) continue;
+      // A start on a thread that is being ended would fail and count as a crash. The rest of the group waits too, to keep its order.
+      const ending = this.population.thread(m)?.ending();
+      if (ending !== undefined) {
+        held.add(this.group(m));
+        void ending.then(over);
+      }
+      if (held.has(this.group(m))) continue;
       this.wanted.delete(m);
       const work = start(m).finally(() => {
         this.busy.delete(m);

@@ -14,7 +14,7 @@ export const markLeaving = (population: Population): void => {
 
 /**
  * Closes an actor within its shutdownMs. Resolves to false if that times out or fails, and the thread must then be terminated. With
- * brutal_kill the thread ends at once, unless other actors run on it.
+ * brutal_kill the thread ends at once, unless other actors run or start on it.
  */
 export const closeActor = async (population: Population, member: Member): Promise<boolean> => {
   const thread = population.thread(member);
@@ -29,7 +29,7 @@ export const closeActor = async (population: Population, member: Member): Promis
     );
   }
   const others = population.residents(thread.index).filter((m) => m !== member);
-  if (!others.some((m) => m.state === 'running')) return thread.terminate('asked');
+  if (!others.some(isAlive)) return thread.terminate('asked');
   thread.control.close(index, false).catch(() => {}); // The thread may have ended meanwhile.
   return true;
 };

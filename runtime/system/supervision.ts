@@ -20,6 +20,7 @@ import { isRemote, isSpared, revivedBy } from './stand-ins.ts';
 import { Starts } from './starts.ts';
 import { endEmptyThreads, isAlive, markLeaving, stopActor } from './stopping.ts';
 import { groupAt } from './supervision-tree.ts';
+import type { Thread } from './threads.ts';
 
 type Death = {
   readonly members: readonly Member[];
@@ -333,10 +334,12 @@ export class Supervision {
   private async start(m: Member): Promise<void> {
     const again = !this.starts.isNew(m);
     this.grants.learn(m);
+    const starting = this.population.start(m);
+    const thread = this.population.thread(m);
     try {
-      if (!(await this.population.start(m))) return;
+      if (!(await starting)) return;
     } catch (error) {
-      await this.failed(m, error as Error);
+      await this.failed(m, thread, error as Error);
       return;
     }
     this.started(m, again);
@@ -354,19 +357,17 @@ export class Supervision {
   }
 
   /** A failed start counts as a crash of every actor on the thread, except for the first start of an actor added at run time. */
-  private async failed(m: Member, error: Error): Promise<void> {
+  private async failed(m: Member, thread: Thread | undefined, error: Error): Promise<void> {
     if (this.first.awaits(m.place.path)) this.first.fail(error);
     if (m.state !== 'starting') return; // The death of its thread has already been handled.
     const crash = failedStart(m, error);
     const { reason } = crash;
     this.on.report({ kind: 'crash', crash, atMs: Date.now() });
     if (this.newcomers.fail(m, error)) return; // The other actors on its thread keep running.
-    const thread = this.population.thread(m);
-    this.died(
-      this.population.residents(m.place.thread).filter((r) => r === m || r.state === 'running'),
-      reason,
-      crash.error,
-    );
-    if (thread !== undefined && !(await thread.terminate('asked'))) this.on.stuck(m);
+    // If the thread has ended, its successor is not to blame.
+    if (!thread?.alive()) return this.died([m], reason, crash.error);
+    const isInside = (r: Member): boolean => r.state === 'running' || this.starts.busy.has(r);
+    this.died(this.population.residents(thread.index).filter(isInside), reason, crash.error);
+    if (!(await thread.terminate('asked'))) this.on.stuck(m);
   }
 }

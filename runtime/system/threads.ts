@@ -58,6 +58,8 @@ export type Thread = {
   readonly cause: () => string;
   /** Resolves to false if the thread is stuck in a native call. It keeps running, and only ending the process helps. */
   terminate(why: End, text?: string, stack?: string): Promise<boolean>;
+  /** The result of a `terminate` that is under way. */
+  ending(): Promise<boolean> | undefined;
   native(): boolean;
   /** Whether the thread is still terminating or is in a native call. Until that is over, the process cannot exit cleanly. */
   clings(): boolean;
@@ -205,6 +207,28 @@ const sendSetup = (worker: Worker, setup: ThreadSetup): void => {
   }
 };
 
+/** Ends a worker outside its native calls. `gone` resolves at its exit. */
+const stopperOf = (worker: Worker, { custody, thread }: ThreadSetup, gone: Promise<void>) => {
+  let hasSeized = false;
+  // Each actor of a thread may ask for its end, and each call of `worker.terminate` adds a listener.
+  let termination: Promise<number> | undefined;
+  const end = (): Promise<number> => (termination ??= worker.terminate());
+  const stop = async (): Promise<boolean> => {
+    if (await seize(custody, thread, NATIVE_WAIT_MS)) {
+      hasSeized = true;
+      void end();
+      return await withDeadline(gone, GONE_MS, 'ending').then(
+        () => true,
+        () => false,
+      );
+    }
+    // Should the call ever come back, the thread ends right after it.
+    void seize(custody, thread, Number.POSITIVE_INFINITY).then(end);
+    return false;
+  };
+  return { stop, hasSeized: () => hasSeized };
+};
+
 /** Sends a blank thread its setup, and returns a handle on the thread. */
 export const spawnThread = (
   { worker, control, calls }: Blank,
@@ -219,14 +243,9 @@ export const spawnThread = (
   let alive = true;
   let why: ThreadExit['why'] = 'own';
   let failure: Omit<ThreadExit, 'why'> = { error: '', stack: '', reason: 'crash' };
-  let ended: () => void = () => {};
-  const gone = new Promise<void>((resolve) => {
-    ended = resolve;
-  });
-  let isEnding = false;
-  // Each actor of a thread may ask for its end, and each call of `worker.terminate` adds a listener.
-  let termination: Promise<number> | undefined;
-  const end = (): Promise<number> => (termination ??= worker.terminate());
+  const gone = Promise.withResolvers<void>();
+  const stopper = stopperOf(worker, setup, gone.promise);
+  let ending: Promise<boolean> | undefined;
   const isNative = (): boolean => inNative(setup.custody, setup.thread);
   const thread: Thread = {
     index: setup.thread,
@@ -234,26 +253,20 @@ export const spawnThread = (
     alive: () => alive,
     cause: () => failure.error,
     native: isNative,
-    clings: () => alive && (isEnding || isNative()),
+    clings: () => alive && (stopper.hasSeized() || isNative()),
     nativeReturns: () => nativeReturns(setup.custody, setup.thread),
     waitedMs: () => waitedForProcessorMs(setup.custody, setup.thread),
     whereabouts: () => whereaboutsOf(worker),
     eventsRead: eventsReadOf(worker, remote),
+    ending: () => ending,
     terminate: async (wanted, text = '', stack = '') => {
       if (!alive) return true;
       if (why === 'own' || wanted === 'asked') why = wanted;
       if (text !== '') failure = { error: text, stack, reason: 'crash' };
-      if (await seize(setup.custody, setup.thread, NATIVE_WAIT_MS)) {
-        isEnding = true;
-        void end();
-        return await withDeadline(gone, GONE_MS, 'ending').then(
-          () => true,
-          () => false,
-        );
-      }
-      // Should the call ever come back, the thread ends right after it.
-      void seize(setup.custody, setup.thread, Number.POSITIVE_INFINITY).then(end);
-      return false;
+      ending = stopper.stop().finally(() => {
+        ending = undefined;
+      });
+      return ending;
     },
   };
   onPosts(worker, (event: ThreadEvent) => on.event(namingSources(event)));
@@ -267,7 +280,7 @@ export const spawnThread = (
     }
     control.close();
     calls.close();
-    ended();
+    gone.resolve();
     on.exit(thread, { ...failure, why });
   });
   return thread;

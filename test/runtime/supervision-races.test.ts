@@ -78,3 +78,21 @@ test('a start that fails with a plain ENOSPC has failed for want of room', async
   await settled('h', 2);
   expect(crashes()).toEqual(['h no-room']);
 });
+
+test('a failed start is the only crash, although its neighbours start before and while their thread ends', async () => {
+  await begin([host(), supervisor('x', [line('a')]), supervisor('y', [line('b')])]);
+  await hold('y.b', 'open', () => system.inside.restart('y.b'));
+  order('x.a', 'open', FULL);
+  await system.inside.restart('x.a');
+  await settled('y.b', 2);
+  expect(crashes()).toEqual(['x.a no-room']);
+});
+
+test('brutal_kill spares a thread on which another actor is starting', async () => {
+  await begin([host({ shutdownMs: 'brutal_kill' }), supervisor('y', [line('b')])]);
+  await hold('y.b', 'open', () => system.inside.restart('y.b'));
+  await system.inside.restart('h');
+  order('y.b', 'open', GO);
+  await settled('y.b', 2);
+  expect(crashes()).toEqual([]);
+});
