@@ -2,7 +2,6 @@
  * The inside of an actor thread: loads modules, connects lanes, opens and closes actors, and reports to the main
  * thread. `lodging.ts` binds it to a real thread.
  */
-import { monotonicMs } from '#native/clock.ts';
 import { openCustody } from '#native/custody.ts';
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
@@ -35,6 +34,7 @@ import type {
 } from '../system/thread.ts';
 import { Sight } from '../trace/sight.ts';
 import type { TapSpec } from '../trace/tap.ts';
+import { beatOf } from './beat.ts';
 import { beginDrain, isDraining } from './draining.ts';
 import { bornOrDumped, closeUnstarted, dumpedStart, rethrowNamed } from './failed-start.ts';
 import { type Fall, hostOf, logFailedClose, thrown } from './host.ts';
@@ -44,7 +44,7 @@ import { closeIo, portOf, withDeadline } from './port.ts';
 import { type Machine, Shell } from './shell.ts';
 import { Telling } from './telling.ts';
 import { unhandledOn } from './unhandled.ts';
-import { suspensionOf, Wiring } from './wiring.ts';
+import { Wiring } from './wiring.ts';
 
 /** The thread's interface to the main thread. */
 export type Outside = {
@@ -204,13 +204,7 @@ export class Residence implements ThreadControl {
   ping(sentMs: number): Beat {
     this.custody.identify();
     const open = [...this.mailboxes.values()];
-    const { heapUsed: heapBytes, arrayBuffers: arrayBufferBytes } = process.memoryUsage();
-    return {
-      lagMs: Math.max(0, monotonicMs() - sentMs, this.shell.takeLongestMs()),
-      ...{ heapBytes, arrayBufferBytes },
-      suspended: open.flatMap((m) => suspensionOf(m, this.wiring.links)),
-      openAsks: open.reduce((n, m) => n + m.asking.open, 0),
-    };
+    return beatOf(open, this.wiring.links, sentMs, this.shell.takeLongestMs());
   }
 
   tap(specs: readonly TapSpec[]): void {
@@ -390,6 +384,8 @@ export class Residence implements ThreadControl {
   private async end(mailbox: Mailbox): Promise<void> {
     const { reason, text } = mailbox.ending!;
     if (this.mailboxes.get(mailbox.index) !== mailbox) return;
+    // The closing may have to wait for its turn, and the shell would loop for ever over the unread messages meanwhile.
+    this.shell.remove(mailbox);
     try {
       await this.close(mailbox.index);
     } catch (error) {

@@ -11,21 +11,12 @@ import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Directory } from '../mailbox/services.ts';
 import { lanesOf } from '../mailbox/unheard.ts';
 import type { ActorPlace } from '../system/directory.ts';
-import type { Beat, Link, ServiceTable, ThreadSetup } from '../system/thread.ts';
+import type { Link, ServiceTable, ThreadSetup } from '../system/thread.ts';
 import { attachInput, type Lanes } from './birth.ts';
 import type { Machine } from './shell.ts';
 
 /** The default for an actor whose place has no mailbox settings. */
 const MAILBOX = { depth: 4096, onFull: 'backpressure' } as const;
-
-/** Returns the receiver or slab that an actor is blocked on, if any. */
-export const suspensionOf = (mailbox: Mailbox, links: readonly Link[]): Beat['suspended'] => {
-  const lane = mailbox.held.first();
-  if (lane === undefined) return [];
-  const link = links.find((l) => l.memory === lane.control.buffer);
-  const on = lane.starved ? -1 : (link?.to ?? -1);
-  return [{ actor: mailbox.index, on, forMs: performance.now() - mailbox.held.sinceMs }];
-};
 
 const partFrom = (mailbox: Mailbox, actors: readonly number[]): boolean => {
   mailbox.lives(); // Watchers must first learn that these actors have ended.

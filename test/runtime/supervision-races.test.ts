@@ -96,3 +96,13 @@ test('brutal_kill spares a thread on which another actor is starting', async () 
   await settled('y.b', 2);
   expect(crashes()).toEqual([]);
 });
+
+test('an actor that stops itself right after a restart, with more in its mailbox, does not block its thread', async () => {
+  await begin([host()]);
+  await hold('h', 'open', () => system.tell(to('h'), { kind: 'fall' }));
+  for (const kind of ['end', 'end'] as const) await system.tell(to('h'), { kind });
+  await system.inside.inspect('h'); // The messages have arrived when this is answered.
+  order('h', 'open', GO);
+  await settled('h', 3);
+  expect(crashes()).toEqual(['h crash']);
+});
