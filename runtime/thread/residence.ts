@@ -171,7 +171,7 @@ export class Residence implements ThreadControl {
     return mailbox !== undefined && beginDrain(mailbox, this.shell, this.host);
   }
 
-  close(actor: number, waits = true): Promise<void> {
+  close(actor: number, waits = true, limitMs?: number): Promise<void> {
     return this.inTurn(actor, async () => {
       const mailbox = this.mailboxes.get(actor);
       if (mailbox === undefined) return;
@@ -181,7 +181,8 @@ export class Residence implements ThreadControl {
       this.reportUnhandled(mailbox);
       mailbox.close();
       const closing = closeIo(mailbox);
-      if (waits) await closing;
+      if (limitMs !== undefined) await withDeadline(closing, limitMs, 'closing its io');
+      else if (waits) await closing;
       else closing.catch((error: unknown) => logFailedClose(this.host, mailbox, error));
     });
   }
@@ -386,8 +387,10 @@ export class Residence implements ThreadControl {
     if (this.mailboxes.get(mailbox.index) !== mailbox) return;
     // The closing may have to wait for its turn, and the shell would loop for ever over the unread messages meanwhile.
     this.shell.remove(mailbox);
+    // The main thread keeps the time only for an actor that it has asked to drain.
+    const { closeMs } = this.loaded.get(mailbox.index)!.resident;
     try {
-      await this.close(mailbox.index);
+      await this.close(mailbox.index, true, isDraining(mailbox) ? undefined : closeMs);
     } catch (error) {
       logFailedClose(this.host, mailbox, error);
     }

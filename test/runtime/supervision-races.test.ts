@@ -106,3 +106,10 @@ test('an actor that stops itself right after a restart, with more in its mailbox
   await settled('h', 3);
   expect(crashes()).toEqual(['h crash']);
 });
+
+test('an actor that stops itself ends after its shutdownMs, even if its io never closes', async () => {
+  await begin([host({ shutdownMs: 50 })]);
+  await hold('h', 'close', () => system.tell(to('h'), { kind: 'end' }));
+  await settled('h', 2);
+  expect(system.seen).toContainEqual(expect.objectContaining({ text: 'closing failed' }));
+});
