@@ -187,8 +187,8 @@ export type ThreadControl = {
   /** Attaches a lane that an actor has created to its receiver on this thread. */
   attach(link: Link): void;
   /**
-   * Forgets actors that have ended permanently. Returns false if an actor here has yet to confirm a delivery from one of them, in
-   * which case their places must not be reused.
+   * Forgets actors that have ended permanently. Returns false if one of them is still opening or closing, or if an actor here has
+   * yet to confirm a delivery from one of them. Their places must not be reused then.
    */
   part(actors: readonly number[]): boolean;
   /** Gives the thread of the stand-ins the protocols of this node's actors. The thread then connects to the other nodes. */

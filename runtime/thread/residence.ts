@@ -138,6 +138,7 @@ export class Residence implements ThreadControl {
   }
 
   part(actors: readonly number[]): boolean {
+    if (actors.some((actor) => this.turns.has(actor))) return false;
     for (const actor of actors) {
       const entry = this.loaded.get(actor);
       if (entry !== undefined) giveUpMemory(entry.resident.metrics);
@@ -342,9 +343,8 @@ export class Residence implements ThreadControl {
   private async renew(mailbox: Mailbox, { reason, crash, dump }: Fall): Promise<void> {
     const { index } = mailbox;
     if (this.mailboxes.get(index) !== mailbox) return; // closed meanwhile, by its supervisor
-    const { at } = this.setup.places[index]!;
     // A stand-in has no state from which a new incarnation could start.
-    if (at !== undefined) return this.giveUp(crash());
+    if (this.setup.places[index]!.at !== undefined) return this.giveUp(crash());
     const { register } = this.machine;
     // With a full disk, the actor would fail again at once. One that drains is being stopped.
     const granted = reason !== 'no-room' && !isDraining(mailbox) && register.claim(index);
@@ -359,7 +359,7 @@ export class Residence implements ThreadControl {
       const { closeMs } = this.loaded.get(index)!.resident;
       const isOpen = mailbox.adapter !== undefined || mailbox.closing !== undefined;
       if (isOpen) await withDeadline(closeIo(mailbox), closeMs, 'closing its io');
-      if (!granted) return;
+      if (!granted || register.life(index) === 'gone') return; // brutal_kill does not wait for this.
       const beginning = this.begin(index);
       if (this.loaded.get(index)!.actor.io === undefined) await beginning;
       else await withDeadline(beginning, BEGIN_MS, 'opening its io');
@@ -367,6 +367,7 @@ export class Residence implements ThreadControl {
       this.giveUp(crash(), error);
       return;
     }
+    if (register.life(index) === 'gone') return;
     register.begin(index);
     this.telling.later(() => ({ kind: 'restarted', actor: index }));
     this.shell.again(); // Waiting for the next turn of the event loop would add much to the restart time.

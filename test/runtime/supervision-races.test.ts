@@ -113,3 +113,18 @@ test('an actor that stops itself ends after its shutdownMs, even if its io never
   await settled('h', 2);
   expect(system.seen).toContainEqual(expect.objectContaining({ text: 'closing failed' }));
 });
+
+test('a child that is killed while it closes after a crash stays ended, and its thread lives on', async () => {
+  await begin([host()]);
+  const child = { module: fixture('gated'), thread: '.h' };
+  await system.start(gated, { ...child, name: 'c', shutdownMs: 'brutal_kill' });
+  await system.inside.inspect('c'); // Its restart has been granted by now.
+  await hold('c', 'close', () => system.tell(to('c'), { kind: 'fall' }));
+  await system.stop(to('c'));
+  order('c', 'close', GO);
+  expect(await system.start(gated, { ...child, name: 'd' })).toMatchObject({ ok: true });
+  await settled('d', 1);
+  expect(crashes()).toEqual(['c crash']);
+  expect(opened('d')).toBe(1);
+  expect(system.seen.filter((e) => e.kind === 'signal' && e.path === 'c')).toHaveLength(1);
+});
