@@ -275,10 +275,11 @@ export class Supervision {
     const members = dead
       .filter((m) => this.byPath.get(m.place.path) === m)
       .filter((m) => m.state === 'failed' || (returns && isAlive(m)));
-    if (members.length === 0) return;
+    // A decision that has been made is in the history, so it is carried out in any case.
+    if (members.length === 0 && known === undefined) return;
     const plan = known ?? this.plan(members, exit);
     this.grants.doubt();
-    const first = members[0]!;
+    const first = dead[0]!;
     if (returns && isAlone(plan, first.place.path)) return;
     this.isStopping = true;
     if (returns && first.state === 'running') {

@@ -2,7 +2,7 @@
 import { setEnvironmentData } from 'node:worker_threads';
 import { afterEach, expect, test } from 'vitest';
 import { at } from '#runtime/actor.ts';
-import type { ActorSpec, ChildSpec } from '#runtime/spec.ts';
+import type { ActorSpec } from '#runtime/spec.ts';
 import { actor, supervisor, type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
 import { FULL, type Gate, GO, gated, HOLD, HOLDING, WORDS, wordOf } from './fixtures/gated.ts';
@@ -10,14 +10,12 @@ import { numbersOf } from './scripts.ts';
 
 let system: TestSystem;
 let orders: Int32Array;
-afterEach(async () => {
-  expect((await system.end()).reason).toBe('asked');
-});
+afterEach(async () => void (await system.end()));
 
-const begin = async (children: readonly ChildSpec[]): Promise<void> => {
+const begin = async (root: Parameters<typeof testSystem>[0]): Promise<void> => {
   orders = new Int32Array(new SharedArrayBuffer(WORDS * 4));
   setEnvironmentData('gated', orders);
-  system = await testSystem(children);
+  system = await testSystem(root);
 };
 const line = (name: string, more: Partial<ActorSpec> = {}) =>
   actor(name, fixture('gated'), { actor: 'gated', thread: '.h', ...more });
@@ -127,4 +125,20 @@ test('a child that is killed while it closes after a crash stays ended, and its 
   expect(crashes()).toEqual(['c crash']);
   expect(opened('d')).toBe(1);
   expect(system.seen.filter((e) => e.kind === 'signal' && e.path === 'c')).toHaveLength(1);
+});
+
+test('a root that has given up ends the system, even if an earlier plan has stopped the actor that crashed', async () => {
+  const brief = line('t', { thread: 'own', restart: 'temporary' });
+  const lines = [host(), brief, line('a'), line('b')];
+  await begin(supervisor('root', lines, 'rest_for_one', { restarts: 1, periodS: 3600 }));
+  // While this closes, decisions are made and not carried out.
+  await hold('t', 'close', () => system.tell(to('t'), { kind: 'fall' }));
+  for (const [before, path] of ['a', 'b'].entries()) {
+    await until(() => crashes().length > before);
+    await system.tell(to(path), { kind: 'fall' });
+  }
+  await until(() => crashes().length === 3);
+  order('t', 'close', GO);
+  await until(() => opened('a') === 2 || system.seen.some(({ kind }) => kind === 'phase'));
+  expect((await system.stop()).reason).toBe('failed');
 });
