@@ -2,12 +2,15 @@
  * The end of a policy is a time of the chain. On a clock that is behind it, the policy would last longer by the whole difference.
  * So the agent also adds up its ticks, which setting the clock does not affect and which never come early.
  */
-import type { Entry, Registry } from './registry.ts';
+import { desired, type Entry, type Registry } from './registry.ts';
 
 /** By policy id, the remaining lifetime and the chain's expiry time from which it was computed. */
 export type Lifetimes = Map<string, { readonly expiresMs: number; leftMs: number }>;
 
-/** Subtracts one tick from each lifetime. Returns the applied policies that have used theirs up but have not expired by the clock. */
+/**
+ * Subtracts one tick from each lifetime. Returns the policies that have used theirs up but have not expired by the clock. Those that have
+ * failed are among them, because they may be in force in part.
+ */
 export const outlived = (
   lifetimes: Lifetimes,
   { entries }: Registry,
@@ -24,7 +27,7 @@ export const outlived = (
       continue;
     }
     known.leftMs -= tickMs;
-    if (known.leftMs <= 0 && status === 'applied' && expiresMs > atMs) over.push(entry);
+    if (known.leftMs <= 0 && status !== 'pending' && desired(entry, atMs)) over.push(entry);
   }
   return over;
 };

@@ -61,6 +61,21 @@ test('a committed policy shuts its address out of the pods for its time and no l
   expect(agent.acks()).toEqual([]);
 });
 
+test('a policy that has failed in one namespace ends in the other after its lifetime although the clock was set back', async () => {
+  await agent.close();
+  world.api.may = ({ namespace }) => namespace !== 'shop';
+  const tickMs = policy.state.expiresMs - atMs;
+  const kubernetes = { ...settings().kubernetes, namespaces: ['shop', 'web'] };
+  agent = await begin({ tickMs, kubernetes });
+  await agent.receive(updateOf(policy));
+  atMs -= 3 * 3_600_000;
+  await agent.tell({ kind: 'tick' });
+  expect([agent.acks(), world.reaches(ATTACKER)]).toEqual([['failed no-permission'], false]);
+  await agent.tell({ kind: 'tick' });
+  await agent.tell({ kind: 'reconcile' });
+  expect(world.reaches(ATTACKER)).toBe(true);
+});
+
 test('an operator takes a policy back, and whoever ordered it hears that the pods are open again', async () => {
   await agent.receive(updateOf(policy));
   expect(agent.acks()).toEqual(['applied']);
