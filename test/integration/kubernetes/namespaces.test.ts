@@ -91,3 +91,13 @@ test('a removal is not confirmed while the policy may remain in a namespace that
   await reconcile(backend, [], now);
   expect(deniedIn(ATTACKER)).toEqual([]);
 });
+
+test('an allowance is not confirmed while the block that it ends may remain', async () => {
+  await backend.change([blocked(ATTACKER)], [], now());
+  const allowance = entryOf({ action: 'allow', target: { ips: [ATTACKER] } });
+  refuse(() => true, 403, 'forbidden');
+  expect(codes(await backend.change([allowance], [], now()))).toEqual(['no-permission']);
+  world.api.token = 'another';
+  world.api.before = () => undefined;
+  expect(codes(await backend.change([allowance], [], now()))).toEqual(['not-authenticated']);
+});

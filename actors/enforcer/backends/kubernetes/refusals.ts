@@ -30,7 +30,8 @@ export const wishOf = (
   const { rule } = entry;
   const { namespace, ...target } = rule.target;
   if (rule.action === 'allow') {
-    return ok({ entry, claims: [], networks: [], namespaces: [], isPartial: false });
+    // It writes nothing, but holds only where the blocks that it ends can be removed.
+    return ok({ entry, claims: [], networks: [], namespaces: served, isPartial: false });
   }
   if (rule.action === 'rate_limit') {
     return err('a NetworkPolicy cannot limit rates');
