@@ -101,3 +101,17 @@ test('an allowance is not confirmed while the block that it ends may remain', as
   world.api.before = () => undefined;
   expect(codes(await backend.change([allowance], [], now()))).toEqual(['not-authenticated']);
 });
+
+test('a policy that had no room does not displace one that is in force in the other namespace', async () => {
+  refuse(() => true, 403, 'forbidden');
+  const ips = Array.from({ length: 4 }, (_, k) => `100.64.0.${2 * k}`);
+  const desired: Entry[] = [
+    { ...blocked(OTHER, { ips }), status: 'failed', failedWith: 'not-enforceable' },
+    { ...blocked(ATTACKER), status: 'failed', failedWith: 'no-permission' },
+  ];
+  const tight = world.backend({ namespaces: ['shop', 'web'], exceptionsMax: 4 });
+  await tight.change([desired[1]!], [], now());
+  const { outcomes } = await reconcile(tight, desired, now);
+  expect(codes(outcomes)).toEqual(['not-enforceable', 'no-permission']);
+  expect(deniedIn(ATTACKER)).toEqual(['web']);
+});

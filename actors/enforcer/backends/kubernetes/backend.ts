@@ -172,6 +172,15 @@ const faultIn = (failing: readonly string[], all: readonly string[], troubles: T
 };
 
 /**
+ * The last policies give way when there are too many exceptions, and those must not be the ones that are in force. One that has failed may be
+ * in force in other namespaces, unless it was not enforceable.
+ */
+const rank = ({ status, failedWith }: Entry): number => {
+  if (status === 'applied') return 0;
+  return failedWith === 'not-enforceable' ? 2 : 1;
+};
+
+/**
  * Returns one outcome for each of `entries`, then one for each of `ended`. A policy whose write failed stays in `wishes`, so that the
  * next write does not remove the parts of it that exist. It counts as in force only after it has been requested again and written in
  * all of its namespaces.
@@ -186,8 +195,6 @@ const bring = async (
   const { options, cluster, wishes, owed } = held;
   forgetOwed(held, atMs);
   for (const id of ended) wishes.delete(id);
-  // The last policies give way when there are too many exceptions, and those must not be the ones that are in force.
-  const rank = ({ status }: Entry): number => Number(status !== 'applied');
   for (const entry of entries.toSorted((a, b) => rank(a) - rank(b))) {
     wishes.delete(entry.id);
     owed.delete(entry.id);
