@@ -115,3 +115,11 @@ test('a policy that had no room does not displace one that is in force in the ot
   expect(codes(outcomes)).toEqual(['not-enforceable', 'no-permission']);
   expect(deniedIn(ATTACKER)).toEqual(['web']);
 });
+
+test('another agent of the same name is noticed in the other namespace', async () => {
+  refuse(() => true, 403, 'forbidden');
+  await backend.restore([], now());
+  await world.backend({ podLabels: { app: 'db' } }).restore([blocked(OTHER)], now());
+  await backend.inspect(now());
+  expect(backend.limitations().at(-1)).toMatch(/another agent .* namespace web/);
+});

@@ -27,7 +27,7 @@ import { rivalOf } from './rivals.ts';
 import { beside, beyond, groupsFor, idsAbout, type Refused } from './wanted.ts';
 import {
   compareAll,
-  namespaceWithOtherPods,
+  namespacesWithOtherPods,
   readAll,
   settle,
   type View,
@@ -58,7 +58,9 @@ type Findings = {
 };
 
 const noteNamesake = (held: Held, view: View): void => {
-  const namespace = held.hasWritten ? namespaceWithOtherPods(held.options, view) : undefined;
+  const namespace = namespacesWithOtherPods(held.options, view).find((one) =>
+    held.writtenIn.has(one),
+  );
   if (namespace !== undefined) held.namesake = { namespace, atMs: held.options.now() };
 };
 
@@ -209,7 +211,7 @@ const bring = async (
   const troubles = written.ok
     ? written.value
     : new Map(options.namespaces.map((one) => [one, written.error]));
-  held.hasWritten ||= troubles.size === 0;
+  for (const one of options.namespaces) if (!troubles.has(one)) held.writtenIn.add(one);
   if (written.ok) for (const [namespace, fault] of troubles) held.troubles.set(namespace, fault);
   // What the server refuses must neither keep ended policies in force, nor make those fail that are in force.
   const pruned = await prune(
@@ -320,7 +322,7 @@ export const kubernetesBackend = (options: KubernetesOptions): Backend => {
     troubles: new Map(),
     link: undefined,
     ground: undefined,
-    hasWritten: false,
+    writtenIn: new Set(),
     writeFault: undefined,
     namesake: undefined,
   };

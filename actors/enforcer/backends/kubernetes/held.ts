@@ -39,8 +39,8 @@ export type Held = {
   link: { readonly connection: Connection; readonly api: PolicyApi } | undefined;
   /** The cached result of the last check of what the cluster can enforce. */
   ground: { readonly seen: Ground; readonly atMs: number } | undefined;
-  /** Whether a write has succeeded, which removes the objects of an earlier configuration. */
-  hasWritten: boolean;
+  /** The namespaces in which a write has succeeded, which removes the objects of an earlier configuration. */
+  readonly writtenIn: Set<string>;
   /** Why the last write could not even take out what has ended. */
   writeFault: Fault | undefined;
   /** Where and when objects with this agent's name, but for other pods, were last seen after that. */

@@ -72,13 +72,15 @@ export const readAll = async (
 const groupOf = (site: Site, namespace: string, name: string): Group | undefined =>
   groupsFor([namespace]).find(({ direction }) => groupName(site, direction) === name);
 
-/** Finds a namespace in which objects with this agent's name select other pods than it protects. */
-export const namespaceWithOtherPods = (site: Site, { own }: View): string | undefined =>
-  [...own].find(([namespace, policies]) =>
-    [...groupsOf(policies, site.owner).keys()].some(
-      (name) => groupOf(site, namespace, name) === undefined,
-    ),
-  )?.[0];
+/** Finds the namespaces in which objects with this agent's name select other pods than it protects. */
+export const namespacesWithOtherPods = (site: Site, { own }: View): readonly string[] =>
+  [...own]
+    .filter(([namespace, policies]) =>
+      [...groupsOf(policies, site.owner).keys()].some(
+        (name) => groupOf(site, namespace, name) === undefined,
+      ),
+    )
+    .map(([namespace]) => namespace);
 
 /**
  * Groups that select other pods are left over from an earlier configuration. They are deleted last, so that an address that both the
