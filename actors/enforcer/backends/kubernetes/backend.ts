@@ -271,7 +271,7 @@ const census = async (held: Held): Promise<Result<Inspection, Fault>> => {
   await reviewTroubles(held, api, view.value);
   noteNamesake(held, view.value);
   const wanted = wantedIn(held, view.value, owed);
-  const { sound, foreign } = compareAll(options, view.value, [...view.value.own.keys()], wanted);
+  const { sound, foreign } = compareAll(options, view.value, wanted);
   // If one object of a group differs from what is wanted, it may let through what the others deny.
   const lost = new Set(beside(wishes, view.value.others, hidden, options).keys());
   const intact = new Set([...sound].map(({ namespace, direction }) => `${namespace} ${direction}`));

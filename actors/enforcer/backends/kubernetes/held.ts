@@ -47,7 +47,7 @@ export type Held = {
   namesake: { readonly namespace: string; readonly atMs: number } | undefined;
 };
 
-/** How long that result is cached. The network plugin of a cluster rarely changes. */
+/** How long `ground` is cached. The network plugin of a cluster rarely changes. */
 const GROUND_MS = 30_000;
 
 export const linked = async (held: Held): Promise<Result<NonNullable<Held['link']>, Fault>> => {

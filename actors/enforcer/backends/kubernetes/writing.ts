@@ -86,24 +86,22 @@ export const namespacesWithOtherPods = (site: Site, { own }: View): readonly str
  * Groups that select other pods are left over from an earlier configuration. They are deleted last, so that an address that both the
  * old and the new groups deny stays denied throughout to the pods that both select.
  */
-export const stepsFor = (
+const stepsIn = (
   site: Site,
-  { own }: Pick<View, 'own'>,
+  namespace: string,
+  own: readonly Seen[],
   wanted: Wanted,
-): readonly (readonly Step[])[] => {
-  const old: (readonly Step[])[] = [];
-  const now: (readonly Step[])[] = [];
-  for (const [namespace, policies] of own) {
-    const groups = groupsOf(policies, site.owner);
-    for (const [name, standing] of groups) {
-      if (groupOf(site, namespace, name) !== undefined) continue;
-      old.push(stepsOf([], standing, formerOpening(site, namespace, name, standing)));
-    }
-    for (const group of groupsFor([namespace])) {
-      const standing = groups.get(groupName(site, group.direction)) ?? [];
-      now.push(stepsOf(wanted(group), standing, openBody(site, group)));
-    }
-  }
+): readonly Step[] => {
+  const groups = groupsOf(own, site.owner);
+  const now = groupsFor([namespace]).flatMap((group) => {
+    const standing = groups.get(groupName(site, group.direction)) ?? [];
+    return stepsOf(wanted(group), standing, openBody(site, group));
+  });
+  const old = [...groups]
+    .filter(([name]) => groupOf(site, namespace, name) === undefined)
+    .flatMap(([name, standing]) =>
+      stepsOf([], standing, formerOpening(site, namespace, name, standing)),
+    );
   return [...now, ...old];
 };
 
@@ -203,7 +201,7 @@ export const settle = async (
         refused.set(namespace, taken);
         continue;
       }
-      const steps = stepsFor(site, { own: new Map([[namespace, own]]) }, wanted).flat();
+      const steps = stepsIn(site, namespace, own, wanted);
       if (steps.length === 0) continue;
       const done = await carryOut(api, steps);
       if (done.ok) open.set(namespace, lingering(steps) ?? unsettled(undefined));
@@ -219,13 +217,12 @@ export const settle = async (
 export const compareAll = (
   site: Site,
   view: View,
-  namespaces: readonly string[],
   wanted: Wanted,
 ): { readonly sound: ReadonlySet<Group>; readonly foreign: number } => {
   const sound = new Set<Group>();
   let foreign = 0;
-  for (const namespace of namespaces) {
-    const groups = groupsOf(view.own.get(namespace) ?? [], site.owner);
+  for (const [namespace, own] of view.own) {
+    const groups = groupsOf(own, site.owner);
     for (const [name, standing] of groups) {
       if (groupOf(site, namespace, name) === undefined) foreign += standing.length;
     }
