@@ -39,8 +39,11 @@ const ofDocument = (body: string): number => {
 /** Basic credentials for a proxy. NTLM and Digest values change with each request, so they do not reveal guessing. */
 const FOR_PROXY = '\r\nProxy-Authorization: Basic ';
 
-/** Basic credentials for a page (RFC 7617). If they are right, the response is the page itself and not a login form. */
-const FOR_PAGE = /\r\nAuthorization: Basic ([\w+/]{4,200})/i;
+/**
+ * Basic credentials for a page (RFC 7617). If they are right, the response is the page itself and not a login form. Their end, or 200
+ * characters, must be seen: apt ends its segments anywhere, and each beginning of one password would look like a new guess.
+ */
+const FOR_PAGE = /\r\nAuthorization: Basic ([\w+/]{200}|[\w+/]{4,199}(?=[^\w+/]))/i;
 
 /** These schemes change with each request even for the same password. The login is then unknown. */
 const CHANGES = /\r\nAuthorization: (?:Digest|NTLM|Negotiate) /i;
@@ -67,7 +70,8 @@ const ofForm = (request: string): number => {
   const passedAt = request.indexOf(FOR_PROXY);
   if (passedAt >= 0) {
     const from = passedAt + FOR_PROXY.length;
-    return hashOfLetters(request.slice(from, request.indexOf('\r', from)));
+    const to = request.indexOf('\r', from);
+    return to < 0 ? 0 : hashOfLetters(request.slice(from, to));
   }
   const bodyAt = request.indexOf('\r\n\r\n');
   const first = bodyAt < 0 ? '' : request[bodyAt + 4];

@@ -3,6 +3,7 @@ import { putLogin } from '#actors/telemetry/capture/login-form.ts';
 import { hashOfLine, speechAt } from '#actors/telemetry/capture/speech.ts';
 import { PACKET } from '#proto/flow-batch.ts';
 import { type Intrusion, intrusionCode } from '#proto/intrusions.ts';
+import { isKnownLogin, UNSEEN_LOGIN } from '#proto/web-logins.ts';
 
 /** The record of a segment with this text, as far as it is about a login. */
 const recordOf = (text: string, intrusion?: Intrusion): DataView => {
@@ -118,4 +119,20 @@ test('an answer that sends the browser back to the page of a form names the requ
   expect(sentTo('index.php')).toBe(hashOfLine('POST /index.php HTTP/1.1'));
   expect(sentTo('/home')).not.toBe(form);
   expect(PACKET.get.nameHash(recordOf('HTTP/1.1 200 OK\r\n\r\n'), 0)).toBe(0);
+});
+
+test.each(['Authorization', 'Proxy-Authorization'])(
+  'a segment that ends within the credentials of %s is no new guess',
+  (header) => {
+    const request = `GET /a HTTP/1.1\r\n${header}: Basic ${btoa('ci:an outdated token')}\r\n\r\n`;
+    const logins = [...request].map((_, i) => loginOf(request.slice(0, i + 1)));
+    expect(new Set(logins.filter(isKnownLogin))).toEqual(new Set([loginOf(request)]));
+    expect(loginOf(request.slice(0, -10))).toBe(UNSEEN_LOGIN);
+  },
+);
+
+test('very long credentials are known by their beginning', () => {
+  expect(loginOf(`GET /a HTTP/1.1\r\nAuthorization: Basic ${'a'.repeat(2_000)}`)).toSatisfy(
+    isKnownLogin,
+  );
 });
