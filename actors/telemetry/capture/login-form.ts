@@ -37,19 +37,19 @@ const ofDocument = (body: string): number => {
 };
 
 /** Basic credentials for a proxy. NTLM and Digest values change with each request, so they do not reveal guessing. */
-const FOR_PROXY = '\r\nProxy-Authorization: Basic ';
+const FOR_PROXY = /\r\nProxy-Authorization:[ \t]*Basic +([^\r]*)(\r?)/i;
 
 /**
  * Basic credentials for a page (RFC 7617). If they are right, the response is the page itself and not a login form. Their end, or 200
  * characters, must be seen: apt ends its segments anywhere, and each beginning of one password would look like a new guess.
  */
-const FOR_PAGE = /\r\nAuthorization: Basic ([\w+/]{200}|[\w+/]{4,199}(?=[^\w+/]))/i;
+const FOR_PAGE = /\r\nAuthorization:[ \t]*Basic +([\w+/]{200}|[\w+/]{4,199}(?=[^\w+/]))/i;
 
 /** These schemes change with each request even for the same password. The login is then unknown. */
-const CHANGES = /\r\nAuthorization: (?:Digest|NTLM|Negotiate) /i;
+const CHANGES = /\r\nAuthorization:[ \t]*(?:Digest|NTLM|Negotiate) /i;
 
 /** A rejected bearer token has expired and was not guessed, so it never counts as a login, even with cut-off headers. */
-const HAS_TOKEN = /\r\nAuthorization: Bearer /i;
+const HAS_TOKEN = /\r\nAuthorization:[ \t]*Bearer /i;
 
 const ofHeader = (request: string): number => {
   const [, credentials] = FOR_PAGE.exec(request) ?? [];
@@ -67,12 +67,8 @@ const ofRequest = (request: string): number => {
 const ofBody = (hash: number): number => (hash & ~LOGIN_IN_HEADER) >>> 0;
 
 const ofForm = (request: string): number => {
-  const passedAt = request.indexOf(FOR_PROXY);
-  if (passedAt >= 0) {
-    const from = passedAt + FOR_PROXY.length;
-    const to = request.indexOf('\r', from);
-    return to < 0 ? 0 : hashOfLetters(request.slice(from, to));
-  }
+  const [, passed, lineEnd] = FOR_PROXY.exec(request) ?? [];
+  if (passed !== undefined) return lineEnd === '' ? 0 : hashOfLetters(passed);
   const bodyAt = request.indexOf('\r\n\r\n');
   const first = bodyAt < 0 ? '' : request[bodyAt + 4];
   const isCall = first === '<' || first === '{';

@@ -136,3 +136,15 @@ test('very long credentials are known by their beginning', () => {
     isKnownLogin,
   );
 });
+
+test.each(['Authorization', 'Proxy-Authorization'])(
+  'the case and the blanks of %s do not hide a guess',
+  (header) => {
+    const sent = (line: string) => loginOf(`GET /a HTTP/1.1\r\n${line}${btoa('ann:1')}\r\n\r\n`);
+    const usual = sent(`${header}: Basic `);
+    expect(usual).toSatisfy(isKnownLogin);
+    for (const line of [`${header}:Basic `, `${header.toLowerCase()}:\t basic  `]) {
+      expect(sent(line)).toBe(usual);
+    }
+  },
+);
