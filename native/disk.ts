@@ -229,3 +229,11 @@ const SQLITE_CORRUPT = 11;
 
 /** Whether SQLite has met a page that is not what it wrote. */
 export const isBadPage = (error: unknown): boolean => sqliteCode(error) === SQLITE_CORRUPT;
+
+const SQLITE_NOTADB = 26;
+
+/** Whether SQLite cannot make sense of a file that it opens. A bad format number in the header has no code of its own. */
+export const isBadFile = (error: unknown): boolean =>
+  isBadPage(error) ||
+  sqliteCode(error) === SQLITE_NOTADB ||
+  (error instanceof Error && error.message === 'unsupported file format');

@@ -1,4 +1,5 @@
 /** A lock that is released when its process or thread ends. It is an open SQLite transaction on an empty file. */
+import { isBadFile } from './disk.ts';
 import { DatabaseSync } from './sqlite.ts';
 
 const SQLITE_BUSY = 5;
@@ -13,7 +14,8 @@ export const lockFile = (path: string): (() => void) | undefined => {
   } catch (error) {
     db.close();
     if ((error as { readonly errcode?: number }).errcode === SQLITE_BUSY) return undefined;
-    throw error;
+    if (!isBadFile(error)) throw error;
+    throw new Error(`the lock file ${path} is damaged; it holds no data, so remove it`);
   }
   return () => {
     if (db.isOpen) db.close();

@@ -5,6 +5,7 @@ import {
   DiskReadOnlyError,
   DiskRefusal,
   diskFault,
+  isBadFile,
   isBadPage,
   isDiskReadOnly,
   isReadOnly,
@@ -127,8 +128,6 @@ const openFile = (path: string): DatabaseSync => {
   }
 };
 
-const SQLITE_NOTADB = 26;
-
 /** SQLite reports a page that the disk did not deliver as a bad one, so the file may be intact. */
 export const damagedStore = (path: string, reason: string): StoreError => {
   const cause = 'the file is damaged, or the disk failed to read it';
@@ -157,8 +156,7 @@ export const openingFault = (cause: unknown, path: string, otherwise: StoreError
   const fault = diskFault(cause, path);
   if (fault instanceof DiskRefusal || fault instanceof StoreError) return fault;
   // Other failures, such as a lock, may pass, so they must not lead anybody to give the file up.
-  if (isBadPage(fault) || sqliteCode(fault) === SQLITE_NOTADB)
-    return damagedStore(path, reasonOf(fault));
+  if (isBadFile(fault)) return damagedStore(path, reasonOf(fault));
   if (isReadOnly(fault, path)) return unwritable(path);
   const denied = [path, `${path}-wal`, `${path}-shm`].find(isDenied);
   if (denied === undefined) return new StoreError(otherwise, path, reasonOf(fault));

@@ -71,13 +71,21 @@ const readingIn = (store: Store) => {
   };
 };
 
+/** Closes the store if its lock cannot be taken. */
+const lockOf = (store: Store, file: string): (() => void) => {
+  try {
+    const unlock = lockFile(`${file}.lock`);
+    if (unlock !== undefined) return unlock;
+    throw new Error(`another system has the mailbox ${file} open: give each its own dataDir`);
+  } catch (fault) {
+    store.close();
+    throw fault;
+  }
+};
+
 export const openLetters = (file: string) => {
   const store = openStore(file, { migrations: MIGRATIONS });
-  const unlock = lockFile(`${file}.lock`);
-  if (unlock === undefined) {
-    store.close();
-    throw new Error(`another system has the mailbox ${file} open: give each its own dataDir`);
-  }
+  const unlock = lockOf(store, file);
   const reading = readingIn(store);
   const senders = sendersIn(store);
   const insert = store.statement<[string, number, string, string, string, Uint8Array]>(

@@ -3,6 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { lockFile } from '#native/file-lock.ts';
 import { DatabaseSync, loadSqlite } from '#native/sqlite.ts';
 import { openingFault, openStore, StoreError } from '#native/store.ts';
 
@@ -89,7 +90,9 @@ test('a damaged file comes with a remedy, which works, and a file that is only l
   const open = (): void => openStore(path, { migrations: [FIRST] }).close();
   open();
   const whole = readFileSync(path);
-  for (const bytes of [Buffer.from(whole).fill(0), whole.subarray(0, 4096), whole.fill(9, 4096)]) {
+  const filled = (from: number, to?: number): Buffer => Buffer.from(whole).fill(9, from, to);
+  // Byte 47 is the number of the schema's format.
+  for (const bytes of [Buffer.alloc(8192), whole.subarray(0, 4096), filled(4096), filled(47, 48)]) {
     writeFileSync(path, bytes);
     expect(open).toThrow(/zeros\.db: .*move it away.*recovery\.md#a-store-is-damaged/s);
   }
@@ -100,6 +103,14 @@ test('a damaged file comes with a remedy, which works, and a file that is only l
     throw Object.assign(new Error('database is locked'), { errcode: 5 });
   });
   expect(open).toThrow(/database is locked$/);
+});
+
+test('a lock file that is not empty is named, with a remedy that works', () => {
+  const path = join(folder, 'letters.sqlite.lock');
+  writeFileSync(path, 'garbage');
+  expect(() => lockFile(path)).toThrow(/letters\.sqlite\.lock .*remove it/);
+  rmSync(path);
+  lockFile(path)!();
 });
 
 test('a Node that calls SQLite experimental is not heard, and later warnings are', () => {
