@@ -11,7 +11,7 @@ import type { Stage } from './stage.ts';
 type Node = Nodes['all'][number];
 
 const MINUTE_MS = 60_000;
-/** A greeting may have waited in a queue, so a smaller difference between two clocks says nothing. */
+/** A smaller difference between two clocks is not reported. */
 const SKEW_MS_MAX = MINUTE_MS;
 /** How often nodes greet each other again. A clock may be set while they are connected. */
 export const GREETING_MS = MINUTE_MS;
@@ -41,23 +41,26 @@ const ofPlaces = (
   });
 };
 
-const ofSelf = (
-  { name, address }: Node,
-  self: NonNullable<Hello['self']>,
-  atMs: number,
-): readonly string[] => {
+/** How far the sender's clock is ahead of the clock here, at least. The time that the greeting has waited lowers the result. */
+export const leadOf = ({ self }: Hello): number => (self ? self.atMs - unixMs() : 0);
+
+/** A greeting that has waited looks as if its sender's clock were behind. So that is believed only if the sender has seen our lead too. */
+const ofClocks = (name: string, hello: Hello): readonly string[] => {
+  const aheadMs = leadOf(hello);
+  const skewMs = aheadMs > 0 ? aheadMs : Math.min(-aheadMs, hello.leadMs ?? 0);
+  if (!(skewMs > SKEW_MS_MAX)) return [];
+  const minutes = Math.round(skewMs / MINUTE_MS);
+  return [
+    `the clock of ${name} is ${minutes} min ${aheadMs > 0 ? 'ahead of' : 'behind'} the clock here`,
+  ];
+};
+
+const ofSelf = ({ name, address }: Node, self: NonNullable<Hello['self']>): readonly string[] => {
   const found: string[] = [];
   if (self.name !== name) found.push(`the node with the key of ${name} calls itself ${self.name}`);
   if (self.address !== address && !ANY_HOST.test(self.address)) {
     found.push(
       `${name} gives its address as ${self.address}, but nodes.${name}.address here is ${address}`,
-    );
-  }
-  const aheadMs = self.atMs - atMs;
-  if (Math.abs(aheadMs) > SKEW_MS_MAX) {
-    const minutes = Math.round(Math.abs(aheadMs) / MINUTE_MS);
-    found.push(
-      `the clock of ${name} is ${minutes} min ${aheadMs > 0 ? 'ahead of' : 'behind'} the clock here`,
     );
   }
   return found;
@@ -72,7 +75,8 @@ export const comparing = (stage: Stage, me: string, node: Node): Compare => {
     stage.incarnation(stage.programOf(node.name)) > 0 ? undefined : [];
   return (hello, misfits) => {
     const own = [
-      ...(hello.self ? ofSelf(node, hello.self, unixMs()) : []),
+      ...(hello.self ? ofSelf(node, hello.self) : []),
+      ...ofClocks(node.name, hello),
       ...ofPlaces(me, node.name, stage.placement(), hello),
     ].map((text) => plain(text));
     for (const text of own) if (!known?.includes(text)) stage.log('warn', text);

@@ -18,6 +18,8 @@ export type Hello = {
   readonly loads?: readonly number[];
   /** The sender's name and address in its own topology, and its clock in Unix milliseconds. */
   readonly self?: { readonly name: string; readonly address: string; readonly atMs: number };
+  /** How far the receiver's clock was ahead of the sender's, going by the last greeting that the sender has read. */
+  readonly leadMs?: number;
   /** All actors in the sender's tree. Those that run on the sender have a fingerprint. */
   readonly actors: readonly { readonly path: string; readonly fingerprint?: string }[];
   /** The places of the receiver's actors whose layouts the sender requests, because their fingerprints differ from its own. */
@@ -28,7 +30,7 @@ export type Hello = {
 /** `wanted`: the places of our actors whose layouts the other side has asked for. */
 export const helloOf = (
   stage: Stage,
-  given: Pick<Hello, 'session' | 'known' | 'wants'>,
+  given: Pick<Hello, 'session' | 'known' | 'wants' | 'leadMs'>,
   wanted: readonly number[],
 ): Hello => ({
   ...{ ...given, layout: LAYOUT, hearsNoRoom: true, takesGuests: true, loads: stage.balanced() },

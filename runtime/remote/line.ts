@@ -11,7 +11,7 @@ import { CAUSE } from '../trace/ring.ts';
 import type { Outbox } from './attention.ts';
 import { Credit } from './credit.ts';
 import { Debts } from './debts.ts';
-import type { Compare } from './disagreements.ts';
+import { type Compare, leadOf } from './disagreements.ts';
 import { KEPT_BYTES } from './frames.ts';
 import { Guests } from './guests.ts';
 import { type Hello, helloOf, newSession } from './hello.ts';
@@ -40,6 +40,7 @@ export class Line implements Way, Outbox {
   private readonly compare: Compare;
   private session = newSession();
   private theirs = 0;
+  private leadMs = 0;
   isUp = false;
   wasUp = false;
   private roster: Roster;
@@ -119,6 +120,7 @@ export class Line implements Way, Outbox {
     const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
     if (frame[0] === HELLO) {
       const hello = JSON.parse(Buffer.from(frame.subarray(1)).toString()) as Hello;
+      this.leadMs = leadOf(hello);
       this.met(hello);
       if (this.isUp) this.compare(hello, this.roster.misfits());
       return;
@@ -133,8 +135,8 @@ export class Line implements Way, Outbox {
 
   /** `wanted`: the places of our actors whose layouts the other side has asked for. */
   greet(wanted: readonly number[] = []): void {
-    const { stage, session, theirs: known } = this;
-    const hello = helloOf(stage, { session, known, wants: this.roster.wants() }, wanted);
+    const { stage, session, theirs: known, leadMs } = this;
+    const hello = helloOf(stage, { session, known, leadMs, wants: this.roster.wants() }, wanted);
     this.write(Buffer.concat([Buffer.from([HELLO]), Buffer.from(jsonOf(hello))]));
   }
 

@@ -41,12 +41,13 @@ const center = () => {
   const north = { name: 'north', address: ADDRESS, key: '' };
   const compare = comparing(stage as unknown as Stage, 'center', north);
   const hear = (
-    { runs = ['sensor'], aheadMs = 0, isEarlier = false, ...more },
+    { runs = ['sensor'], aheadMs = 0, waitedMs = 0, isEarlier = false, ...more },
     misfits: string[] = [],
   ): void => {
-    const self = { name: 'north', address: ADDRESS, atMs: Date.now() + aheadMs, ...more };
+    const atMs = Date.now() + aheadMs - waitedMs;
+    const self = { name: 'north', address: ADDRESS, atMs, ...more };
     const actors = runs.map((path) => ({ path, fingerprint: '0' }));
-    compare({ actors, ...(!isEarlier && { self }) } as unknown as Hello, misfits);
+    compare({ actors, ...(!isEarlier && { self, leadMs: -aheadMs }) } as unknown as Hello, misfits);
   };
   return { log, shown, hear };
 };
@@ -74,6 +75,7 @@ test.each([
   { runs: ['sensor', 'new-in-its-release'] },
   { address: '/ip4/0.0.0.0/tcp/7400' },
   { aheadMs: 5000 },
+  { waitedMs: 600_000 },
 ])('this is no disagreement: %j', (how) => {
   const { log, shown, hear } = center();
   hear(how);
