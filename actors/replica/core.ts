@@ -255,6 +255,7 @@ const heard = (state: State, { from, message }: Heard, fx: Fx, atMs: number): vo
   if (state.ceremony?.refused.has(from)) return;
   // Observers and newcomers send incarnations in place of heartbeats.
   if (message.kind === 'heartbeat' || message.kind === 'incarnations') heardBeat(state, from, fx);
+  if (message.kind === 'heartbeat') state.memberTicks.set(from, state.machine?.ticks ?? 0);
   tell(state, { kind: 'message', from, message }, fx, atMs);
 };
 
@@ -379,6 +380,7 @@ export const createCore = (crypto: Crypto): Core<ReplicaConfig, State, Self, Com
     unserved: { wanted: '', forMs: 0 },
     stall: { height: 0, forMs: 0, reason: '' },
     beatsSince: new Map(),
+    memberTicks: new Map(),
     proposed: new Map(),
     pending: { count: 0, latestMs: 0 },
   }),

@@ -125,6 +125,8 @@ export type State = {
   stall: { readonly height: number; readonly forMs: number; readonly reason: string };
   /** For each peer that has sent a heartbeat, how often the own heartbeat timer has rung since its last one. */
   readonly beatsSince: Map<HashHex, number>;
+  /** For each peer, the machine's `ticks` when it last sent the heartbeat of a voting member. */
+  readonly memberTicks: Map<HashHex, number>;
   /** The send times of this replica's uncommitted proposals by block hash, to measure the commit latency. */
   readonly proposed: Map<HashHex, number>;
   pending: { readonly count: number; readonly latestMs: number };

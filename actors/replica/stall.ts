@@ -9,20 +9,31 @@ import type { Fx, State } from './messages.ts';
 /** Twice the default of the longest view timeout, so that a change of leader or a peer's restart is not reported. */
 const PATIENCE_MS = 60_000;
 const MS_PER_S = 1000;
+const WAITING = 'messages wait for a block, although a quorum responds';
+
+/** Returns why this validator lacks a quorum, or '' if it has one. Observers and newcomers respond, but do not vote. */
+const quorumFault = ({ opened, machine, beatsSince, memberTicks, config }: State): string => {
+  const { id: self, committee } = opened!;
+  const { ticks, standing } = machine!;
+  const isRecent = (beats = Infinity): boolean => beats <= config.heartbeatsMissedMax;
+  const votes = (id: string): boolean =>
+    id === self ? standing === 'member' : isRecent(ticks + 1 - (memberTicks.get(id) ?? -Infinity));
+  const missing = committee.validators.filter(({ id }) => !votes(id));
+  const total = totalWeight(committee);
+  if (total - missing.reduce((sum, { weight }) => sum + weight, 0) >= quorum(total)) return '';
+  const groups = Map.groupBy(missing, ({ id }) =>
+    id === self || isRecent(beatsSince.get(id)) ? 'gets no votes from' : 'does not hear',
+  );
+  const causes = [...groups].map(([verb, group]) => {
+    const names = group.map(({ name }) => name).sort();
+    return `${verb} ${names.join(', ')}`;
+  });
+  return `it has no quorum, because it ${causes.sort().join(' and ')}`;
+};
 
 /** Returns why a standing height is a fault, or '' if the chain is only idle. */
-const troubleOf = ({ opened, beatsSince, config, pending }: State): string => {
-  const { id: self, committee } = opened!;
-  const isHeard = (id: string): boolean =>
-    id === self || (beatsSince.get(id) ?? Infinity) <= config.heartbeatsMissedMax;
-  const silent = committee.validators.filter(({ id }) => !isHeard(id));
-  const total = totalWeight(committee);
-  if (total - silent.reduce((sum, { weight }) => sum + weight, 0) < quorum(total)) {
-    const names = silent.map(({ name }) => name).sort();
-    return `it has no quorum, because it does not hear ${names.join(', ')}`;
-  }
-  return pending.count > 0 ? 'messages wait for a block, although a quorum responds' : '';
-};
+const troubleOf = (state: State): string =>
+  quorumFault(state) || (state.pending.count > 0 ? WAITING : '');
 
 /** Runs at each heartbeat. It counts those instead of reading the clock, which may be set. */
 export const checkStall = (state: State, fx: Fx): void => {

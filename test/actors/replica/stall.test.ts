@@ -3,10 +3,19 @@ import { expect, test } from 'vitest';
 import { config } from '#actors/replica/config.ts';
 import { createCore } from '#actors/replica/core.ts';
 import type { Commands, Self } from '#actors/replica/messages.ts';
+import type { Qc } from '#proto/consensus/certificate.ts';
+import { type Heartbeat, heartbeatBytes } from '#proto/consensus/messages.ts';
+import type { HashHex } from '#proto/consensus/shape.ts';
 import { recorder } from '#runtime/recorder.ts';
 import { opened } from '#test/kit/actors/replica-opened.ts';
 import { simulatedCrypto as crypto } from '#test/kit/simulator/signatures.ts';
-import { committee, genesis, genesisCertificateBy, ordered } from '#test/kit/simulator/signed.ts';
+import {
+  committee,
+  genesis,
+  genesisCertificateBy,
+  keyOf,
+  ordered,
+} from '#test/kit/simulator/signed.ts';
 
 const peers = committee.validators.slice(1);
 const OVER = [{ event: { name: 'stalled', value: '' } }, { level: 'info' }];
@@ -15,18 +24,27 @@ const stalled = (reason: string) => [
   { level: 'error' },
 ];
 
+const heartbeatOf = (signer: HashHex, highQc: Qc): Heartbeat => {
+  const claim = { epoch: 0, view: 1, highQc, tc: null, committedHeight: 0, signer };
+  const beat = { kind: 'heartbeat', ...claim } as const;
+  return { ...beat, signature: keyOf(signer).sign(heartbeatBytes(committee.chainId, beat)) };
+};
+
 const validator = () => {
   const core = createCore(crypto);
   const settings = config.parse({ name: 'v1', key: 'k', listen: '/ip4/127.0.0.1', peers: {} });
   const state = core.init(settings);
   const fx = recorder<Self, Commands>(true);
   const tell = (message: Self): void => core.step(state, message, fx, genesis.timeMs);
-  /** Lets time pass while the first `heard` peers respond. */
-  const pass = (ms: number, heard: number) => {
+  /** Lets time pass while the first `heard` peers respond as members, and the next `observers` without a vote. */
+  const pass = (ms: number, heard: number, observers = 0) => {
     fx.take();
     for (let n = 0; n < ms / settings.heartbeatMs; n++) {
       const { highQc, view } = state.machine!;
       for (const { id: from } of peers.slice(0, heard)) {
+        tell({ kind: 'heard', from, message: heartbeatOf(from, highQc) });
+      }
+      for (const { id: from } of peers.slice(0, heard + observers)) {
         tell({ kind: 'heard', from, message: { kind: 'incarnations', known: [], highQc } });
       }
       tell({ kind: 'timer', id: 'heartbeat', view });
@@ -41,6 +59,7 @@ const validator = () => {
   const none = new Uint8Array();
   const value = { height: 0, hash: none, stateRoot: none, proof: none };
   tell({ kind: 'headKnown', result: { ok: true, value } });
+  state.machine!.standing = 'member';
   pass(settings.heartbeatMs, peers.length);
   return { tell, pass, machine: state.machine! };
 };
@@ -55,6 +74,17 @@ test('a lost quorum is reported once after a minute, before anything waits, and 
   expect(pass(59_000, 1).said).toEqual([]);
   expect(pass(30_000, 1).said).toMatchObject(stalled(`does not hear ${silent.sort().join(', ')}`));
   expect(pass(500, 2)).toMatchObject({ said: OVER, gauge: { value: 0 } });
+});
+
+test('observers respond, but do not count towards a quorum', () => {
+  const [, observer, silent] = peers.map(({ name }) => name);
+  expect(validator().pass(90_000, 1, 1).said).toMatchObject(
+    stalled(`it does not hear ${silent} and gets no votes from ${observer}`),
+  );
+  const { pass, machine } = validator();
+  machine.standing = 'observer';
+  expect(pass(90_000, 3).said).toEqual([]);
+  expect(pass(90_000, 2).said).toMatchObject(stalled(`from ${committee.validators[0]!.name}`));
 });
 
 test('messages that wait beside a quorum are a stall until the height rises', () => {
