@@ -322,7 +322,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
         checkCatchingUp(state, fx);
         checkSilences(state, fx);
         checkUnserved(state, fx);
-        checkStall(state, fx);
+        checkStall(state, fx, atMs);
       }
       return tell(state, { kind: 'timer', id: message.id, view: message.view }, fx, atMs);
     case 'pending':

@@ -37,7 +37,7 @@ export const toAnchor = (proof: Uint8Array): AnchorProof => {
   return anchor.value;
 };
 
-const askBuild = (state: State, build: BuildRequest, fx: Fx): void => {
+export const askBuild = (state: State, build: BuildRequest, fx: Fx): void => {
   const { blockTxMax, blockBytesMax } = state.opened!;
   // Take enough for two blocks, because the best candidates may be in the uncommitted parent, and the builder skips those.
   const maxTransactions = Math.min(2 * blockTxMax, BLOCK_TX_MAX);

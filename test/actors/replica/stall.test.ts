@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { config } from '#actors/replica/config.ts';
 import { createCore } from '#actors/replica/core.ts';
 import type { Commands, Self } from '#actors/replica/messages.ts';
+import { encodeBlock } from '#proto/consensus/block.ts';
 import type { Qc } from '#proto/consensus/certificate.ts';
 import { type Heartbeat, heartbeatBytes } from '#proto/consensus/messages.ts';
 import type { HashHex } from '#proto/consensus/shape.ts';
@@ -10,6 +11,7 @@ import { recorder } from '#runtime/recorder.ts';
 import { opened } from '#test/kit/actors/replica-opened.ts';
 import { simulatedCrypto as crypto } from '#test/kit/simulator/signatures.ts';
 import {
+  blockOn,
   committee,
   genesis,
   genesisCertificateBy,
@@ -24,8 +26,8 @@ const stalled = (reason: string) => [
   { level: 'error' },
 ];
 
-const heartbeatOf = (signer: HashHex, highQc: Qc): Heartbeat => {
-  const claim = { epoch: 0, view: 1, highQc, tc: null, committedHeight: 0, signer };
+const heartbeatOf = (signer: HashHex, highQc: Qc, committedHeight: number): Heartbeat => {
+  const claim = { epoch: 0, view: 1, highQc, tc: null, committedHeight, signer };
   const beat = { kind: 'heartbeat', ...claim } as const;
   return { ...beat, signature: keyOf(signer).sign(heartbeatBytes(committee.chainId, beat)) };
 };
@@ -37,23 +39,23 @@ const validator = () => {
   const fx = recorder<Self, Commands>(true);
   const tell = (message: Self): void => core.step(state, message, fx, genesis.timeMs);
   /** Lets time pass while the first `heard` peers respond as members, and the next `observers` without a vote. */
-  const pass = (ms: number, heard: number, observers = 0) => {
+  const pass = (ms: number, heard: number, observers = 0, theirHeight = 0) => {
     fx.take();
     for (let n = 0; n < ms / settings.heartbeatMs; n++) {
       const { highQc, view } = state.machine!;
       for (const { id: from } of peers.slice(0, heard)) {
-        tell({ kind: 'heard', from, message: heartbeatOf(from, highQc) });
+        tell({ kind: 'heard', from, message: heartbeatOf(from, highQc, theirHeight) });
       }
       for (const { id: from } of peers.slice(0, heard + observers)) {
         tell({ kind: 'heard', from, message: { kind: 'incarnations', known: [], highQc } });
       }
       tell({ kind: 'timer', id: 'heartbeat', view });
     }
-    const ours = fx
-      .take()
-      .filter((one) => one.effect !== 'io' && /stalled/.test(JSON.stringify(one)));
+    const all = fx.take();
+    const trials = all.filter((one) => one.effect === 'ask' && 'build' in Object(one.resume));
+    const ours = all.filter((one) => one.effect !== 'io' && /stalled/.test(JSON.stringify(one)));
     const said = ours.filter(({ effect }) => effect !== 'gauge');
-    return { said, gauge: ours.findLast(({ effect }) => effect === 'gauge') };
+    return { said, trials, gauge: ours.findLast(({ effect }) => effect === 'gauge') };
   };
   tell(opened(genesisCertificateBy(ordered.slice(0, 3))));
   const none = new Uint8Array();
@@ -61,7 +63,7 @@ const validator = () => {
   tell({ kind: 'headKnown', result: { ok: true, value } });
   state.machine!.standing = 'member';
   pass(settings.heartbeatMs, peers.length);
-  return { tell, pass, machine: state.machine! };
+  return { tell, pass, fx, machine: state.machine! };
 };
 
 test('an idle chain is not stalled, even if a validator is missing', () => {
@@ -93,4 +95,24 @@ test('messages that wait beside a quorum are a stall until the height rises', ()
   expect(pass(90_000, 3)).toMatchObject({ said: stalled('messages wait'), gauge: { value: 90 } });
   machine.committedHeight += 1;
   expect(pass(59_000, 3).said).toMatchObject(OVER);
+});
+
+test('messages that wait beside a quorum are tried in a block that is never proposed, so that the chain can refuse them', () => {
+  const { tell, pass, fx, machine } = validator();
+  machine.standing = 'observer';
+  tell({ kind: 'pending', count: 1, latestMs: 0 });
+  expect(pass(4500, 3).trials).toEqual([]);
+  const build = { parentHash: machine.head.hash, height: 1, request: 0 };
+  expect(pass(5000, 3).trials).toMatchObject([{ resume: { build } }]);
+  const value = { ok: true, block: encodeBlock(blockOn(genesis, [])), reason: '' };
+  tell({ kind: 'built', request: 0, result: { ok: true, value } });
+  expect(fx.take()).toEqual([]);
+});
+
+test('a validator that may be behind tries nothing, because its chain could refuse what is valid', () => {
+  const { tell, pass } = validator();
+  pass(5000, 1);
+  tell({ kind: 'pending', count: 1, latestMs: 0 });
+  expect(pass(20_000, 1).trials).toEqual([]);
+  expect(pass(20_000, 3, 0, 1).trials).toEqual([]);
 });
