@@ -4,9 +4,8 @@
  */
 import { totalWeight } from '#proto/consensus/committee.ts';
 import { quorum } from '#proto/consensus/quorum.ts';
-import { askBuild } from './effects.ts';
-import { headerTime } from './machine/proposing.ts';
 import type { Fx, State } from './messages.ts';
+import { buildForTrial } from './trial-block.ts';
 
 /** Twice the default of the longest view timeout, so that a change of leader or a peer's restart is not reported. */
 const PATIENCE_MS = 60_000;
@@ -39,25 +38,6 @@ const quorumFault = ({ opened, machine, beatsSince, memberTicks, config }: State
 const troubleOf = (state: State): string =>
   quorumFault(state) || (state.pending.count > 0 ? WAITING : '');
 
-/**
- * Has the executor build a block that is never proposed, so that it tells ingest which messages the chain refuses. Otherwise only a leader
- * learns that, and gets the message back from its peers: on an idle chain it would go round for ever, and make every view time out.
- */
-const tryWaiting = (state: State, fx: Fx, atMs: number): void => {
-  const { head, peers, params, latestMs } = state.machine!;
-  const { height, view, timeMs } = head.header;
-  // A chain that is behind could refuse a valid order, such as the removal of a policy that it does not have yet.
-  if (peers.values().some(({ committedHeight }) => committedHeight > height)) return;
-  const build = {
-    // The machine never uses this number, so it ignores the block. No real block has this view, so none is replaced in the executor.
-    ...{ request: 0, view: Number.MAX_SAFE_INTEGER },
-    ...{ parentHash: head.hash, parentView: view, height: height + 1 },
-    ...{ epoch: params.committee.epoch, proposerId: params.self },
-    timeMs: headerTime(timeMs, atMs, latestMs),
-  };
-  askBuild(state, build, fx);
-};
-
 /** Runs at each heartbeat. It counts those instead of reading the clock, which may be set. */
 export const checkStall = (state: State, fx: Fx, atMs: number): void => {
   const { machine, config, stall: before } = state;
@@ -68,7 +48,7 @@ export const checkStall = (state: State, fx: Fx, atMs: number): void => {
   const reason = forMs >= PATIENCE_MS ? trouble : '';
   state.stall = { height, forMs, reason };
   fx.gauge('stalled_seconds', Math.floor(forMs / MS_PER_S));
-  if (trouble === WAITING && forMs % TRIAL_MS < config.heartbeatMs) tryWaiting(state, fx, atMs);
+  if (trouble === WAITING && forMs % TRIAL_MS < config.heartbeatMs) buildForTrial(state, fx, atMs);
   if (reason === before.reason) return;
   fx.signal({ kind: 'fact', name: 'stalled', value: reason });
   if (reason === '') fx.log('info', 'this validator is no longer stalled', { height });

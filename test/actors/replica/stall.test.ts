@@ -5,6 +5,7 @@ import { createCore } from '#actors/replica/core.ts';
 import type { Commands, Self } from '#actors/replica/messages.ts';
 import { encodeBlock } from '#proto/consensus/block.ts';
 import type { Qc } from '#proto/consensus/certificate.ts';
+import { blockHash } from '#proto/consensus/header.ts';
 import { type Heartbeat, heartbeatBytes } from '#proto/consensus/messages.ts';
 import type { HashHex } from '#proto/consensus/shape.ts';
 import { recorder } from '#runtime/recorder.ts';
@@ -115,4 +116,14 @@ test('a validator that may be behind tries nothing, because its chain could refu
   tell({ kind: 'pending', count: 1, latestMs: 0 });
   expect(pass(20_000, 1).trials).toEqual([]);
   expect(pass(20_000, 3, 0, 1).trials).toEqual([]);
+});
+
+test('nothing is tried beside a block that is under way, on whose messages the waiting ones may depend', () => {
+  const { tell, pass, machine } = validator();
+  machine.standing = 'observer';
+  const block = blockOn(genesis, [{ kind: 'policy', bytes: Uint8Array.of(1) }]);
+  const hash = blockHash(block.header, crypto);
+  machine.nodes.set(hash, { hash, block, qc: machine.highQc, execution: 'ok' });
+  tell({ kind: 'pending', count: 1, latestMs: 0 });
+  expect(pass(20_000, 3).trials).toEqual([]);
 });
