@@ -88,6 +88,8 @@ const SIZES = {
   fwdFin: 1,
   fwdUrg: 1,
   fwdRange: RANGE_SIZE,
+  /** The sequence numbers that this side is known to have used, whether or not their segments were seen (missed.ts). */
+  fwdUsed: RANGE_SIZE,
   fwdBulk: BULK_SIZE,
 
   bwdLength: STATISTIC,
@@ -99,6 +101,7 @@ const SIZES = {
   bwdFin: 1,
   bwdUrg: 1,
   bwdRange: RANGE_SIZE,
+  bwdUsed: RANGE_SIZE,
   bwdBulk: BULK_SIZE,
 
   fin: 1,

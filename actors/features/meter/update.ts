@@ -2,6 +2,7 @@
 import { FLOW_MARK, PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
 import { heedClues, heedPing, heedWords } from './clues.ts';
 import { heedServerName } from './introductions.ts';
+import { heedNumbers } from './missed.ts';
 import { heedOutage } from './outages.ts';
 import { heedSequence } from './resent.ts';
 import { BULK, observe, S } from './state.ts';
@@ -252,6 +253,7 @@ export const addPacket = (
   const bits = view.getUint8(at + P.tcpFlags);
   heedSegment(slab, base, view, at, forward, pauseUs);
   heedOutage(slab, base, view, at, forward, newBytes, pauseUs);
+  heedNumbers(slab, base, bits, sequence, view.getUint32(at + P.tcpAcknowledgement, true), forward);
   flags(slab, base, bits, forward);
   followHandshake(slab, base, view, at, bits, payloadBytes, forward);
 };

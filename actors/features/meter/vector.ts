@@ -1,5 +1,8 @@
 /** Writes a finished flow as its 79 features and its metadata columns. No value is NaN or infinite. */
+
+import { CONTEXT } from '#proto/context.ts';
 import { CLOSE_REASONS, type CloseReason, F, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';
+import { isPartlyMissed } from './missed.ts';
 import { resentOf } from './resent.ts';
 import {
   BULK,
@@ -169,7 +172,8 @@ const columns = (
   }
   FLOW.set.clues(view, row, slab[b + S.clues]!);
   FLOW.set.doubts(view, row, slab[b + S.doubts]!);
-  FLOW.set.context(view, row, slab[b + S.context]! | pausesOf(slab, b));
+  const doubt = isPartlyMissed(slab, b) ? CONTEXT.outage : 0;
+  FLOW.set.context(view, row, slab[b + S.context]! | pausesOf(slab, b) | doubt);
   FLOW.set.wakes(view, row, slab[b + S.wakes]!);
   FLOW.set.forwardResentBytes(view, row, resentOf(slab, b, true));
   FLOW.set.backwardResentBytes(view, row, resentOf(slab, b, false));

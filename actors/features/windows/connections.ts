@@ -199,6 +199,24 @@ const keptWeightOf = (table: Connections, at: number, p: Segment): number => {
   return isAnswered ? CALLED_WEIGHT : table.weights[at + E.lightest]!;
 };
 
+/** The sensor rarely misses more of a response. Linux begins just beyond this when it reuses the ports of a connection in TIME-WAIT. */
+const MISSED_BYTES_MAX = 65_535;
+
+/** Whether a sequence number of the responder cannot belong to this conversation. */
+const isForeign = ({ words }: Connections, at: number, sequence: number): boolean => {
+  const next = words[at + E.answerNext]!;
+  const ahead = (sequence - next) | 0;
+  const distance = ahead > 0 ? ahead : -ahead - words[at + E.answerBytes]!;
+  return next !== 0 && distance > MISSED_BYTES_MAX;
+};
+
+/** Whether `p` is the SYN-ACK of another connection between the same ports, whose SYN has not replaced the old one. */
+const isReopened = (table: Connections, at: number, p: Segment): boolean => {
+  if (p.protocol !== TCP || firstState(p.tcpFlags) !== STATE.unaskedAnswer) return false;
+  const state = table.words[at + E.state];
+  return (isOver(state) || state === STATE.midstream) && isForeign(table, at, p.sequence);
+};
+
 /** Follows one packet; the returned turn is valid until the next call. */
 export const follow = (table: Connections, p: Segment): Turn => {
   const { turn } = table;
@@ -216,7 +234,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
   const state = table.words[at + E.state];
   const idle = p.second - newestSecondOf(table.words, at);
   const opens = p.protocol === TCP && firstState(p.tcpFlags) === STATE.begun;
-  if (!known || idle > IDLE_MAX_S || (opens && isOver(state))) {
+  if (!known || idle > IDLE_MAX_S || (opens && isOver(state)) || isReopened(table, at, p)) {
     const lightest = known ? keptWeightOf(table, at, p) : 0;
     begin(table, at, print, p, source, destination);
     if (lightest > 0) table.weights[at + E.lightest] = lightest;
@@ -235,6 +253,8 @@ export const follow = (table: Connections, p: Segment): Turn => {
   if (pause > idle && turn.fromInitiator && isNextPayload(table, at, p)) turn.idleSeconds = pause;
   if (turn.fromInitiator || !isEarlyAck(table, at, p)) table.words[at + E.lastSecond] = p.second;
   if (p.protocol === TCP) {
+    turn.isAfterEnd =
+      isOver(state) && !isForeign(table, at, turn.fromInitiator ? p.acknowledgement : p.sequence);
     followTcp(table, at, p, source, destination);
     turn.initiatorBytes = table.words[at + E.bytes]!;
     turn.answerBytes = table.words[at + E.answerBytes]!;

@@ -9,6 +9,7 @@ import type { WindowSide } from '#proto/flow-batch.ts';
 import { type AnswerSizes, forgetAnswerSizes } from './answer-sizes.ts';
 import { BUCKET, type Counted, clearCounters, RING_NUMBERS } from './counters.ts';
 import type { Crowded } from './crowd.ts';
+import type { Losses } from './lost-packets.ts';
 import { forgetVisits, type Visited } from './outage.ts';
 import { forgetRepeats, newRepeats, type Repeats } from './repeats.ts';
 import type { FreshAttempts } from './round-trips.ts';
@@ -118,6 +119,7 @@ const newBlock = (side: WindowSide): Block => ({
 /** A host's `numbers` array is shared by all hosts of its side. */
 export type Host = Counted &
   Clients &
+  Losses &
   AnswerSizes &
   Crowded &
   Visited &
@@ -217,6 +219,8 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     busySecond: 0,
     unprovenSecond: 0,
     checkerSecond: 0,
+    missedSecond: 0,
+    spareHandshakes: 0,
     hopTtl: 0,
     hopProbes: 0,
     reportsDue: 0,
@@ -268,7 +272,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetAnswerSizes(host);
   forgetVisits(host);
   host.datagramLoginSecond = host.strangerSecond = host.firstRefusal = host.typosDue = 0;
-  host.botSecond = host.fresh = host.freshUs = 0;
+  host.botSecond = host.fresh = host.freshUs = host.missedSecond = host.spareHandshakes = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
   host.refused.fill(0);
   host.refusedNext = host.usualRepeats = host.usualSecond = 0;

@@ -10,6 +10,7 @@ import { isBystander, isSpared } from './bystanders.ts';
 import { isDown } from './coping.ts';
 import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
+import { mayLackEnd } from './lost-packets.ts';
 import { isProxy, isShared } from './shared-address.ts';
 import { hashAddress } from './sketch.ts';
 
@@ -35,7 +36,7 @@ export const describeInitiators = (
     const host = find(sources, hashAddress(view, at), view, at);
     if (host === undefined) continue;
     let context = FLOW.get.context(view, row);
-    if (isRetrying(host, second, context)) context |= CONTEXT.outage;
+    if (isRetrying(host, second, context) || mayLackEnd(host, view, row)) context |= CONTEXT.outage;
     if (isShared(host, second))
       context |= CONTEXT.shared | (isProxy(host, second) ? CONTEXT.proxy : 0);
     FLOW.set.context(view, row, context);

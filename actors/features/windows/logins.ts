@@ -7,6 +7,7 @@ import { FTP, haveTransferred } from './ftp-transfers.ts';
 import { type Host, isNewRefusal } from './host.ts';
 import { isProxy } from './shared-address.ts';
 import { mix, pair, pairOfEquals } from './sketch.ts';
+import { hasOneLogin, SSH_PREFACES } from './ssh-logins.ts';
 import { isTold } from './told-services.ts';
 import { isWeb, type Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
@@ -22,8 +23,6 @@ const DESKTOP_ANSWER_BYTES_MAX = 8_192;
 /** The size of VNC's banner and challenge. A load balancer's health check disconnects earlier, and with RDP after 19 bytes. */
 const DESKTOP_ANSWER_BYTES_MIN = 30;
 
-/** A server sends two encrypted messages before the first password: it accepts the service, and rejects a login without one. */
-const SSH_PREFACES = 2;
 /** The most failures that one session counts for. A client offers all its keys before a password, and each is rejected. */
 const SSH_TRIES_MAX = 3;
 
@@ -42,11 +41,10 @@ const WAITED_MIN_S = 2;
  * may have come, which accepts a key before it is used. A guesser need not wait for a refusal either, so the session still counts.
  */
 const isGivenUp = (turn: Turn): boolean =>
-  turn.speech === SPEECH.ssh &&
+  hasOneLogin(turn) &&
   turn.fromInitiator &&
   turn.lastAnswerBytes === 0 &&
-  turn.idleSeconds >= WAITED_MIN_S &&
-  turn.refusals <= SSH_PREFACES + 1;
+  turn.idleSeconds >= WAITED_MIN_S;
 
 /** Whether a finished session looks like a failed login. Protocols with readable rejections do not need this heuristic. */
 const isFailedLogin = (windows: Windows, turn: Turn, servicePort: number): boolean => {

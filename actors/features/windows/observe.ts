@@ -31,6 +31,7 @@ import { heedCallout, heedIntrusion } from './intrusions.ts';
 import { noteArrival, openPool } from './leases.ts';
 import { countLogins, noteWork } from './logins.ts';
 import { isNewlyLost } from './lost-names.ts';
+import { allowForLoss } from './lost-packets.ts';
 import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteVisit } from './outage.ts';
@@ -182,6 +183,7 @@ const countParties = (
   const hasNews = isEventful(turn) || turn.asked || turn.stalled || turn.engaged;
   if (turn.asked || turn.closed) noteWork(windows, view, beginner, turn, port);
   if (beginner !== undefined) {
+    if (p.protocol === TCP) allowForLoss(windows, beginner, turn);
     if (hasNews && ahead) noteClient(beginner, p, turn, view);
     if (turn.isOvertaken && !ahead) noteOvertaken(beginner, p.second);
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);
@@ -217,6 +219,7 @@ const isEventful = (turn: Turn): boolean =>
   turn.began ||
   turn.answered ||
   turn.completed ||
+  turn.isHandshakeMissed ||
   turn.refused ||
   turn.closed ||
   turn.probed ||

@@ -68,7 +68,7 @@ export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataV
   }
   if (turn.engaged && p.ttl > 0) clients.earlySystem = systemOf(p.ttl);
   // An attacker can stall a server from a spoofed address whose real owner completes other connections.
-  if (turn.stalled && !turn.isProven) {
+  if (turn.stalled && !turn.isProven && !turn.completed) {
     turnPeriod(clients, p.second);
     clients.systems |= UNPROVEN_SYSTEM;
   }
@@ -85,17 +85,19 @@ export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataV
   clients.sizes |= size;
 };
 
+/** Whether the packet shows a login or a request. A session of SSH or TLS is judged by its sizes when it closes. */
+export const isForgeable = (turn: Turn): boolean =>
+  turn.refusedLogins > 0 ||
+  turn.refusedForm !== 0 ||
+  turn.closed ||
+  (turn.readBytes > 0 && isWeb(turn));
+
 /**
  * Follows a packet from either side of a TCP conversation. Requests and logins count even if only one direction is captured, so one
  * machine can forge them for another, through its acknowledgement numbers or by rejecting logins that were never tried.
  */
 export const noteUnproven = (clients: Clients, p: Segment, turn: Turn): void => {
-  if (turn.isProven || turn.completed) return;
-  const isLogin = turn.refusedLogins > 0 || turn.refusedForm !== 0;
-  // A session of SSH or TLS is judged by its sizes when it closes.
-  if (isLogin || turn.closed || (turn.readBytes > 0 && isWeb(turn))) {
-    clients.unprovenSecond = p.second;
-  }
+  if (!turn.isProven && !turn.completed && isForgeable(turn)) clients.unprovenSecond = p.second;
 };
 
 /**

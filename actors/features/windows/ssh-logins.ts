@@ -6,6 +6,7 @@
 import { SPEECH } from '#proto/flow-batch.ts';
 import { type Connections, E, REFUSALS_MAX } from './conversation.ts';
 import type { Segment } from './segment.ts';
+import type { Turn } from './turn.ts';
 
 export const SMALL_BYTES = 255;
 /** The server's NEWKEYS message is not encrypted, and is shorter than any encrypted message. */
@@ -55,6 +56,13 @@ export const isBeforeLogin = ({ words }: Connections, at: number): boolean =>
   words[at + E.speech] === SPEECH.ssh &&
   words[at + E.answerNext] !== 0 &&
   words[at + E.refusals] === 0;
+
+/** A server sends two encrypted messages before the first password: it accepts the service, and rejects a login without one. */
+export const SSH_PREFACES = 2;
+
+/** Whether an SSH session has not got beyond its first login. */
+export const hasOneLogin = (turn: Turn): boolean =>
+  turn.speech === SPEECH.ssh && turn.refusals <= SSH_PREFACES + 1;
 
 /** A larger sequence gap cannot be part of a login. */
 const GAP_BYTES_MAX = 65_535;

@@ -45,15 +45,19 @@ const isRetransmission = ({ words }: Connections, at: number, p: Segment): boole
   return ahead <= 0 && ahead >= -RESENT_BYTES_MAX;
 };
 
+/** Whether a sequence number of the initiator lies beyond the payload that the sensor has seen without a gap. */
+export const isBeyondSeen = ({ words }: Connections, at: number, sequence: number): boolean =>
+  ((sequence << WAIT_BITS) - (words[at + E.wait]! & SEQUENCE_MASK)) >> WAIT_BITS > 0;
+
 /**
  * Whether the responder's segment `p` only acknowledges payload that the sensor has yet to see. It must not end the pause that precedes
  * that payload.
  */
-export const isEarlyAck = ({ words }: Connections, at: number, p: Segment): boolean =>
+export const isEarlyAck = (table: Connections, at: number, p: Segment): boolean =>
   p.payloadBytes === 0 &&
   p.tcpFlags === TCP_FLAG.ack &&
-  words[at + E.state] === STATE.complete &&
-  ((p.acknowledgement << WAIT_BITS) - (words[at + E.wait]! & SEQUENCE_MASK)) >> WAIT_BITS > 0;
+  table.words[at + E.state] === STATE.complete &&
+  isBeyondSeen(table, at, p.acknowledgement);
 
 /** Whether the initiator's segment `p` continues its payload without a gap. After a gap, an acknowledgement was not early. */
 export const isNextPayload = ({ words }: Connections, at: number, p: Segment): boolean =>

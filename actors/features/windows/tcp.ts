@@ -110,7 +110,7 @@ const onUnaskedAnswer = (table: Connections, at: number, p: Segment): void => {
     table.words[at + E.state] = STATE.unasked;
     table.words[at + E.expected] = p.acknowledgement;
   }
-  turn.completed = isProof;
+  turn.completed = turn.isHandshakeMissed = isProof;
   if (isProof) table.words[at + E.expected] = p.second;
 };
 
@@ -180,6 +180,7 @@ const onResponder = (table: Connections, at: number, p: Segment): void => {
   if (state !== STATE.begun && state !== STATE.answered && state !== STATE.unheard) return;
   if (state === STATE.answered && isHeld(table, at)) return;
   table.turn.answered = state === STATE.begun;
+  table.turn.isHandshakeMissed = state === STATE.unheard;
   table.words[at + E.state] = STATE.answered;
   table.words[at + E.expected] = p.sequence + p.payloadBytes + (p.tcpFlags & fin);
 };

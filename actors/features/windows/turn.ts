@@ -12,6 +12,10 @@ export type Turn = {
   completed: boolean;
   /** Its handshake was completed before this packet: the initiator has not forged its address. */
   isProven: boolean;
+  /** The conversation goes on, although the sensor has missed its SYN or its SYN-ACK. */
+  isHandshakeMissed: boolean;
+  /** The packet belongs to a connection that has ended. */
+  isAfterEnd: boolean;
   /** The responder refused by RST. */
   refused: boolean;
   /** An established session was closed. `initiatorBytes`, `answerBytes` and `seconds` hold its totals. */
@@ -110,6 +114,8 @@ export const newTurn = (): Turn => ({
   answered: false,
   completed: false,
   isProven: false,
+  isHandshakeMissed: false,
+  isAfterEnd: false,
   refused: false,
   closed: false,
   probed: false,
@@ -169,7 +175,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.askedBytes = turn.waitedSeconds = 0;
   turn.isServiceCall = turn.isLateSyn = turn.isLoginUnseen = false;
-  turn.failed = turn.isShed = turn.succeeded = false;
+  turn.failed = turn.isShed = turn.succeeded = turn.isHandshakeMissed = turn.isAfterEnd = false;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };
 
