@@ -8,6 +8,18 @@ const draining = new WeakSet<Mailbox>();
 
 export const isDraining = (mailbox: Mailbox): boolean => draining.has(mailbox);
 
+/** With the default `shutdownMs`, this gives a minute. */
+const SELF_STOP_FACTOR = 12;
+const SELF_STOP_LEAST_MS = 1000;
+
+/**
+ * How long the io of an actor that has stopped itself may take to close. The main thread keeps the time for an actor that drains. For
+ * any other, the limit only has to end a closing that hangs. Giving up on a slow one would cut off its writes, or open its successor
+ * beside it.
+ */
+export const closeLimitMs = (mailbox: Mailbox, closeMs: number): number | undefined =>
+  isDraining(mailbox) ? undefined : Math.max(SELF_STOP_LEAST_MS, SELF_STOP_FACTOR * closeMs);
+
 /** Returns true if the actor will stop by itself. */
 export const beginDrain = (mailbox: Mailbox, shell: Shell, host: Host): boolean => {
   const { drain } = mailbox.actor.core;

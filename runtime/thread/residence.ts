@@ -35,7 +35,7 @@ import type {
 import { Sight } from '../trace/sight.ts';
 import type { TapSpec } from '../trace/tap.ts';
 import { beatOf } from './beat.ts';
-import { beginDrain, isDraining } from './draining.ts';
+import { beginDrain, closeLimitMs, isDraining } from './draining.ts';
 import { bornOrDumped, closeUnstarted, dumpedStart, rethrowNamed } from './failed-start.ts';
 import { type Fall, hostOf, logFailedClose, thrown } from './host.ts';
 import { type Loaded, loadStaying, protocolOf, sendingsOfAll } from './loading.ts';
@@ -388,10 +388,9 @@ export class Residence implements ThreadControl {
     if (this.mailboxes.get(mailbox.index) !== mailbox) return;
     // The closing may have to wait for its turn, and the shell would loop for ever over the unread messages meanwhile.
     this.shell.remove(mailbox);
-    // The main thread keeps the time only for an actor that it has asked to drain.
     const { closeMs } = this.loaded.get(mailbox.index)!.resident;
     try {
-      await this.close(mailbox.index, true, isDraining(mailbox) ? undefined : closeMs);
+      await this.close(mailbox.index, true, closeLimitMs(mailbox, closeMs));
     } catch (error) {
       logFailedClose(this.host, mailbox, error);
     }

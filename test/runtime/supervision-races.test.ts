@@ -5,7 +5,17 @@ import { at } from '#runtime/actor.ts';
 import type { ActorSpec } from '#runtime/spec.ts';
 import { actor, supervisor, type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
-import { FULL, type Gate, GO, gated, HOLD, HOLDING, WORDS, wordOf } from './fixtures/gated.ts';
+import {
+  FULL,
+  type Gate,
+  GO,
+  gated,
+  HOLD,
+  HOLDING,
+  SLOW,
+  WORDS,
+  wordOf,
+} from './fixtures/gated.ts';
 import { numbersOf } from './scripts.ts';
 
 let system: TestSystem;
@@ -105,7 +115,16 @@ test('an actor that stops itself right after a restart, with more in its mailbox
   expect(crashes()).toEqual(['h crash']);
 });
 
-test('an actor that stops itself ends after its shutdownMs, even if its io never closes', async () => {
+test('an actor that stops itself keeps its thread until its io has closed, even after its shutdownMs', async () => {
+  await begin([host({ shutdownMs: 1, restart: 'transient' }), line('a', { thread: 'own' })]);
+  order('h', 'close', SLOW);
+  await system.tell(to('h'), { kind: 'end' });
+  await until(() => system.seen.some(({ kind }) => kind === 'ended'));
+  expect(system.seen).not.toContainEqual(expect.objectContaining({ text: 'closing failed' }));
+  expect(Atomics.load(orders, wordOf('h', 'close'))).toBe(GO);
+});
+
+test('an actor that stops itself ends even if its io never closes', async () => {
   await begin([host({ shutdownMs: 50 })]);
   await hold('h', 'close', () => system.tell(to('h'), { kind: 'end' }));
   await settled('h', 2);
