@@ -164,6 +164,9 @@ export class Children {
     checkPhases(spec, this.spec.shutdown ?? SHUTDOWN_PHASES);
     await predecessor;
     await Promise.race([this.on.load(spec), line.stopped.promise]);
+    // A child that joined a thread which is being ended would die with it. Every thread is told of the child, so any of them delays it anyway.
+    const endings = this.population.threads().flatMap((thread) => thread.ending() ?? []);
+    if (endings.length > 0) await Promise.race([Promise.all(endings), line.stopped.promise]);
     this.checkWanted(line);
     this.checkOpen(under);
     line.members = this.population.census.admit(under, this.kept(spec, under));

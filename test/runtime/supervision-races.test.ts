@@ -161,3 +161,14 @@ test('a root that has given up ends the system, even if an earlier plan has stop
   await until(() => opened('a') === 2 || system.seen.some(({ kind }) => kind === 'phase'));
   expect((await system.stop()).reason).toBe('failed');
 });
+
+test('a child can be started on a thread that is being ended', async () => {
+  await begin([host()]);
+  const child = { module: fixture('gated'), thread: '.h' };
+  await system.start(gated, { ...child, name: 'c' }); // The first start imports code, during which the thread would end.
+  const killed = system.kill('h');
+  expect(await system.start(gated, { ...child, name: 'd' })).toMatchObject({ ok: true });
+  await killed;
+  await settled('h', 2);
+  expect([opened('h'), opened('d')]).toEqual([2, 1]);
+});
