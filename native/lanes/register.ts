@@ -5,7 +5,7 @@
  * looks at the table before it handles data.
  *
  * The supervisor writes it and every thread reads it. A thread writes only about its own actors,
- * and only when their restart was granted in advance.
+ * and only when their restart was granted in advance or their number has been used already.
  */
 const EPOCH = 0;
 const FIRST = 32;
@@ -44,6 +44,8 @@ export type Register = {
    * ready.
    */
   open(actor: number): void;
+  /** Gives the actor the next incarnation number, and leaves its life as it is. */
+  skip(actor: number): void;
   /** The next incarnation is ready. */
   begin(actor: number): void;
   /**
@@ -114,6 +116,10 @@ export const openRegister = (memory: SharedArrayBuffer): Register => {
     leave: (actor) => void Atomics.store(words, place(actor) + LEAVING, 1),
     isLeaving: (actor) => Atomics.load(words, place(actor) + LEAVING) === 1,
     open: (actor) => change(actor, OPENING),
+    skip: (actor) => {
+      Atomics.add(words, place(actor) + STATE, 1 << LIFE_BITS);
+      Atomics.add(words, EPOCH, 1);
+    },
     begin: (actor) => {
       change(actor, LIVES.indexOf('up'));
       Atomics.add(words, EPOCH, 1);

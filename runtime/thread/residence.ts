@@ -176,9 +176,8 @@ export class Residence implements ThreadControl {
     return this.inTurn(actor, async () => {
       const mailbox = this.mailboxes.get(actor);
       if (mailbox === undefined) return;
-      this.shell.remove(mailbox);
       this.mailboxes.delete(actor);
-      this.stayAwake(mailbox);
+      this.withdraw(mailbox);
       this.reportUnhandled(mailbox);
       mailbox.close();
       const closing = closeIo(mailbox);
@@ -251,6 +250,7 @@ export class Residence implements ThreadControl {
   private async begin(actor: number): Promise<void> {
     const entry = this.loaded.get(actor)!;
     const { host, machine, setup, wiring } = this;
+    wiring.succeed(actor);
     const mailbox = bornOrDumped({ host, machine, setup, wiring }, entry, this.telling);
     this.mailboxes.set(actor, mailbox);
     mailbox.metrics.gauge('suspended', 0);
@@ -312,7 +312,9 @@ export class Residence implements ThreadControl {
     this.passivations.set(mailbox, passivation);
   }
 
-  private stayAwake(mailbox: Mailbox): void {
+  private withdraw(mailbox: Mailbox): void {
+    this.shell.remove(mailbox);
+    this.wiring.left(mailbox);
     this.passivations.get(mailbox)?.stop();
     this.passivations.delete(mailbox);
   }
@@ -332,8 +334,7 @@ export class Residence implements ThreadControl {
   /** An actor has crashed. The thread and its other actors go on. */
   private fallen({ index }: ActorContext, fall: Fall): void {
     const mailbox = this.mailboxes.get(index)!;
-    this.shell.remove(mailbox);
-    this.stayAwake(mailbox);
+    this.withdraw(mailbox);
     cutShort(mailbox, this.wiring.to(index), this.machine.pool, fall.reason);
     this.shell.flush();
     void this.inTurn(index, () => this.renew(mailbox, fall));

@@ -35,6 +35,8 @@ export class Wiring implements Lanes {
   private readonly setup: ThreadSetup;
   private readonly machine: Machine;
   private readonly tell: (link: Link) => void;
+  /** For each actor that has ended with unconfirmed deliveries, its incarnation in the register at that moment. */
+  private readonly unconfirmedIn = new Map<number, number>();
   private table: ServiceTable = { memory: new SharedArrayBuffer(0), offers: [] };
 
   /** `tell` passes a new link on to the main thread. */
@@ -104,6 +106,22 @@ export class Wiring implements Lanes {
     }
   }
 
+  /** Called when an actor has taken its last step. */
+  left({ index, receipts }: Mailbox): void {
+    if (receipts.pending === 0) return;
+    this.unconfirmedIn.set(index, this.machine.register.incarnation(index));
+  }
+
+  /**
+   * Called before an actor is born. Deliveries are resent once for each incarnation number. Nobody waits for a `brutal_kill` actor, so
+   * it may have read those that were meant for its successor, which then needs a number of its own.
+   */
+  succeed(actor: number): void {
+    const { register } = this.machine;
+    if (this.unconfirmedIn.get(actor) === register.incarnation(actor)) register.skip(actor);
+    this.unconfirmedIn.delete(actor);
+  }
+
   /** See ThreadControl. */
   part(actors: readonly number[], mailboxes: Iterable<Mailbox>): boolean {
     let hasNone = true;
@@ -114,6 +132,7 @@ export class Wiring implements Lanes {
     const isOver = ({ from, to }: Link): boolean => actors.includes(from) || actors.includes(to);
     for (const link of this.links) if (isOver(link)) giveUpMemory(link.memory);
     this.links = this.links.filter((link) => !isOver(link));
+    for (const actor of actors) this.unconfirmedIn.delete(actor);
     this.parted?.(actors);
     return true;
   }

@@ -172,3 +172,19 @@ test('a child can be started on a thread that is being ended', async () => {
   await settled('h', 2);
   expect([opened('h'), opened('d')]).toEqual([2, 1]);
 });
+
+test('a delivery that an actor takes after it has been killed is sent to its successor too', async () => {
+  const sender = actor('sender', fixture('gated-sender'));
+  await begin([host(), line('a', { shutdownMs: 'brutal_kill' }), sender]);
+  const repeated = () => numbersOf(system, 'sender')?.counters.deliveries_repeated;
+  const hasJob = async () =>
+    (await system.inside.inspect('a')).messages.some(({ kind }) => kind === 'job');
+  await until(hasJob);
+  await hold('a', 'close', () => system.tell(to('a'), { kind: 'fall' }));
+  await until(() => repeated() === 1);
+  await system.inside.restart('a');
+  await until(() => repeated() === 2 && numbersOf(system, 'a')?.state === 'starting');
+  order('a', 'close', GO);
+  await settled('a', 3);
+  await until(hasJob);
+});
