@@ -34,9 +34,13 @@ export const dumpedStart = (mailbox: Mailbox, error: unknown): ThreadEvent => {
   return { kind: 'dumped', crash, dump: dumpOf(mailbox, 'start', error) };
 };
 
-/** The main thread gets the name of the error but not its code, so the name has to say that the disk has refused a write. */
-export const rethrowNamed = (error: unknown): never => {
+/**
+ * The main thread gets the name of the error but not its code, so the name has to say that the disk has refused a write. The error of
+ * a first start is passed to the program, which may know it by a name of its own.
+ */
+export const rethrowNamed = (error: unknown, start: number | undefined): never => {
   if (!(error instanceof Error) || !isDiskRefusal(error) || codeOf(error) === '') throw error;
+  if (start === 1 && error.name !== 'Error') throw error;
   const name = codeOf(error) === DISK_READ_ONLY ? 'DiskReadOnlyError' : 'DiskFullError';
   throw Object.assign(new Error(error.message), { name, stack: error.stack });
 };

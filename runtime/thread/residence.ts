@@ -161,7 +161,7 @@ export class Residence implements ThreadControl {
     return this.inTurn(actor, async () => {
       this.telling.opening(actor, start);
       await this.loading;
-      await this.begin(actor).catch(rethrowNamed);
+      await this.begin(actor).catch((error: unknown) => rethrowNamed(error, start));
       // Identify the thread before the actor's work can block it. Only then do deadlines exclude its waits for a processor.
       setImmediate(() => this.custody.identify());
     });

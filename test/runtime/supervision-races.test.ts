@@ -79,12 +79,20 @@ test.each(['fall', 'end'] as const)(
   },
 );
 
-test('a start that fails with a plain ENOSPC has failed for want of room', async () => {
+test('a start that fails with the code ENOSPC has failed for want of room', async () => {
   await begin([host()]);
   order('h', 'open', FULL);
   await system.inside.restart('h');
   await settled('h', 2);
   expect(crashes()).toEqual(['h no-room']);
+});
+
+test('the program gets the error of a first start under its own name, even if its code is ENOSPC', async () => {
+  await begin([host()]); // Each test leaves a system to end.
+  order('a', 'open', FULL);
+  await expect(testSystem([line('a', { thread: 'own' })])).rejects.toMatchObject({
+    name: 'WriteError',
+  });
 });
 
 test('a failed start is the only crash, although its neighbours start before and while their thread ends', async () => {
