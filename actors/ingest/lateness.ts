@@ -12,6 +12,8 @@ import type { Mempool } from './mempool.ts';
 export type Lateness = {
   /** Header time of the newest block. */
   headMs: number;
+  /** When this validator last committed a block, by its own clock. */
+  committedMs: number;
   /** Whether there was no block for too long and messages from that time still wait. */
   isBehind: boolean;
   /** The latest header time at which a block can carry all waiting messages. 0 means any time. */
@@ -28,10 +30,18 @@ type State = {
   readonly chain: Chain | undefined;
 };
 
-export const onTime = (): Lateness => ({ headMs: 0, isBehind: false, latestMs: 0, admitted: 0 });
+export const onTime = (): Lateness => ({
+  headMs: 0,
+  committedMs: 0,
+  isBehind: false,
+  latestMs: 0,
+  admitted: 0,
+});
 
 /** Leaves this much time for further blocks, in case one block has no room for all messages. */
 const ROOM_MS = 5000;
+/** After this time without a commit, a waiting message has not merely been outranked. */
+const STILL_MS = 5000;
 
 const skewOf = ({ context }: Chain): number => context.parameters.blockTimeSkewMs;
 
@@ -103,6 +113,8 @@ export const look = ({ lateness, pool, chain }: State, atMs: number): void => {
   for (const { tsMs } of pool.byTx.values()) oldestMs = Math.min(oldestMs, tsMs);
   const isLate = oldestMs + skewMs - ROOM_MS < atMs;
   lateness.isBehind = isLate && (lateness.isBehind || lateness.headMs < atMs - skewMs);
-  lateness.latestMs = lateness.isBehind ? oldestMs + skewMs - ROOM_MS : 0;
+  // On an idle chain a late message would otherwise neither fit a block nor expire, because only a block makes it expire.
+  const isStuck = isLate && atMs - lateness.committedMs > STILL_MS;
+  lateness.latestMs = lateness.isBehind || isStuck ? oldestMs + skewMs - ROOM_MS : 0;
   if (!lateness.isBehind && lateness.headMs >= atMs - skewMs) lateness.admitted = 0;
 };

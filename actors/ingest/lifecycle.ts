@@ -62,6 +62,7 @@ export const included = (state: State, message: Of<'included'>, fx: Fx, atMs: nu
     });
   }
   state.lateness.headMs = Math.max(state.lateness.headMs, message.timeMs);
+  state.lateness.committedMs = atMs;
   look(state, atMs);
   const ttlMs = state.chain?.context.parameters.nonceTtlMs;
   if (ttlMs !== undefined) forgetNonces(state.nonces, message.timeMs - ttlMs);

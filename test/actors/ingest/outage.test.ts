@@ -202,3 +202,25 @@ test('the dead letter of an order that is read too late does not blame the clock
     expect.stringMatching(/^\d+ ms off/),
   ]);
 });
+
+test('a message that grows too old on an idle chain gets a block within seconds', async () => {
+  const node = await start();
+  node.ingest.message(message(node, 1));
+  agree(node);
+  const tsMs = node.ingest.driver.nowMs - 5 * MINUTE_MS + 1000;
+  node.ingest.message(anomalyTx({ flows: 2 }, { counter: 2, tsMs }));
+  node.ingest.advance(7000);
+  expect([agree(node), letters(node.ingest)]).toEqual([1, []]);
+  node.executor.close();
+});
+
+test('an old message that others outrank holds the clock back for one block after a pause, and no longer', async () => {
+  const node = await start();
+  const tsMs = node.ingest.driver.nowMs - 4 * MINUTE_MS;
+  node.ingest.message(anomalyTx({ severity: 1 }, { counter: 99, tsMs }));
+  node.ingest.advance(2 * MINUTE_MS);
+  for (const n of numbers) node.ingest.message(message(node, n));
+  agree(node);
+  expect(latestOf(node)).toBe(Number.POSITIVE_INFINITY);
+  node.executor.close();
+});
