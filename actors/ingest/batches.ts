@@ -258,11 +258,12 @@ const nextForwarded = (state: State, fx: Fx, atMs: number): void => {
  * it has.
  */
 const forwardedItem = (state: State, tx: Transaction, fx: Fx, atMs: number): readonly Item[] => {
+  const txId = hex(txIdBytes(tx, state.crypto));
+  if (state.pool.byTx.has(txId) || state.refusedMs.has(txId)) return [];
   if (tx.kind === 'misbehaviour') {
     misbehaviour(state, tx, fx, atMs);
     return [];
   }
-  if (state.pool.byTx.has(hex(txIdBytes(tx, state.crypto)))) return [];
   const item = itemOf(AI_TOPICS[tx.kind], tx.bytes, '', null);
   if (item.contentHash === undefined) {
     fx.emit('forwarded_rejected', 1);

@@ -27,6 +27,11 @@ const FORWARD_BYTES_MAX = 4 << 20;
  */
 const RECHECK_AFTER_MS = 3000;
 const RECHECK_MAX = 256;
+/**
+ * For this long a refused transaction is not taken back from the peers, each of which learns of the refusal from its own trial block.
+ * A peer that forwards it later has found it valid, and needs the others to get a block.
+ */
+const REFUSED_FOR_MS = 10_000;
 
 export const take = (state: State, message: Of<'take'>, fx: Fx): void => {
   const count = Math.min(message.maxTransactions, BLOCK_TX_MAX);
@@ -91,6 +96,7 @@ export const refused = (state: State, message: Of<'refused'>, fx: Fx, atMs: numb
   for (const [at, id] of message.ids.entries()) {
     const entry = remove(state.pool, hex(id));
     if (entry === undefined) continue;
+    state.refusedMs.set(entry.txId, atMs);
     const detail = message.reasons[at] ?? '';
     if (detail === 'committed') {
       settle(state, entry);
@@ -156,6 +162,9 @@ export const housekeep = (state: State, fx: Fx, atMs: number): void => {
   if (gone.length > 0) fx.emit('expired', gone.length);
   recheck(state, chain, fx, atMs);
   forwardWaiting(state, fx, atMs);
+  for (const [txId, refusedMs] of state.refusedMs) {
+    if (Math.abs(atMs - refusedMs) > REFUSED_FOR_MS) state.refusedMs.delete(txId);
+  }
   // The count is sent again each time, because a replica that has restarted does not know it.
   if (state.pool.byTx.size > 0) state.told.count = -1;
   fx.gauge('mempool_transactions', state.pool.byTx.size);

@@ -194,6 +194,8 @@ export type State = {
    * Our own transactions that have not been forwarded to the peers yet, in the order of admission.
    */
   unforwarded: { readonly txId: string; readonly admittedMs: number }[];
+  /** When the chain refused each transaction of the last seconds, by its id in hex. */
+  readonly refusedMs: Map<string, number>;
   /** When a record of an unknown producer was last logged. */
   strangerLoggedMs: number | undefined;
   /** When a record from a producer with a wrong clock was last logged. */
@@ -241,6 +243,7 @@ export const initialState = (config: IngestConfig, crypto: Crypto, verify: Verif
   forwards: new Map(),
   fresh: [],
   unforwarded: [],
+  refusedMs: new Map(),
   strangerLoggedMs: undefined,
   clockLoggedMs: undefined,
   // Even an empty mempool is reported, because the replica may still have the count from before a restart of this actor.

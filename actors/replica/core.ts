@@ -379,6 +379,7 @@ export const createCore = (crypto: Crypto): Core<ReplicaConfig, State, Self, Com
     isClockBehind: false,
     unserved: { wanted: '', forMs: 0 },
     stall: { height: 0, forMs: 0, reason: '' },
+    viewChanges: 0,
     beatsSince: new Map(),
     memberTicks: new Map(),
     proposed: new Map(),

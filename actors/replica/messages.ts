@@ -123,6 +123,8 @@ export type State = {
   unserved: { readonly wanted: string; readonly forMs: number };
   /** For how long the validator has been stalled at this height, and the reason that it has reported ('' if none). */
   stall: { readonly height: number; readonly forMs: number; readonly reason: string };
+  /** The machine's `viewChanges` at the last heartbeat. */
+  viewChanges: number;
   /** For each peer that has sent a heartbeat, how often the own heartbeat timer has rung since its last one. */
   readonly beatsSince: Map<HashHex, number>;
   /** For each peer, the machine's `ticks` when it last sent the heartbeat of a voting member. */

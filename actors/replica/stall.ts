@@ -48,7 +48,10 @@ export const checkStall = (state: State, fx: Fx, atMs: number): void => {
   const reason = forMs >= PATIENCE_MS ? trouble : '';
   state.stall = { height, forMs, reason };
   fx.gauge('stalled_seconds', Math.floor(forMs / MS_PER_S));
-  if (trouble === WAITING && forMs % TRIAL_MS < config.heartbeatMs) buildForTrial(state, fx, atMs);
+  // Each failed view lengthens the view timeout, so the first one already leads to a trial.
+  const isDue = forMs % TRIAL_MS < config.heartbeatMs || machine.viewChanges > state.viewChanges;
+  state.viewChanges = machine.viewChanges;
+  if (trouble === WAITING && isDue) buildForTrial(state, fx, atMs);
   if (reason === before.reason) return;
   fx.signal({ kind: 'fact', name: 'stalled', value: reason });
   if (reason === '') fx.log('info', 'this validator is no longer stalled', { height });

@@ -4,6 +4,7 @@
  */
 import { askBuild } from './effects.ts';
 import { headerTime } from './machine/proposing.ts';
+import { pathTo } from './machine/tree.ts';
 import type { Fx, State } from './messages.ts';
 
 /** The machine numbers its requests from 1, so it ignores the answer to this one. */
@@ -12,11 +13,12 @@ const NO_REQUEST = 0;
 const NO_VIEW = Number.MAX_SAFE_INTEGER;
 
 export const buildForTrial = (state: State, fx: Fx, atMs: number): void => {
-  const { head, nodes, peers, params, latestMs } = state.machine!;
+  const { head, highQc, nodes, peers, params, latestMs } = state.machine!;
   const { height, view, timeMs } = head.header;
   // A state that is behind the leader's could refuse a valid order, such as the removal of a policy that it does not have yet.
   if (peers.values().some(({ committedHeight }) => committedHeight > height)) return;
   if (nodes.values().some(({ block }) => block.txs.length > 0)) return;
+  if (highQc.view > view && pathTo(state.machine!, highQc.blockHash).kind !== 'whole') return;
   const build = {
     request: NO_REQUEST,
     view: NO_VIEW,

@@ -2,10 +2,11 @@
 import { expect, test } from 'vitest';
 import { crypto } from '#native/crypto.ts';
 import { hex } from '#proto/bytes.ts';
-import { type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
+import { encodeTransactions, type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
+import { keys } from '#test/kit/chain/chain-genesis.ts';
 import { type IngestHost, ingestHost, letters } from '#test/kit/chain/ingest-host.ts';
-import { anomalyOf, anomalyTx, policyTx } from '#test/kit/chain/messages.ts';
+import { anomalyOf, anomalyTx, policyTx, twoVotesTx } from '#test/kit/chain/messages.ts';
 import { appendTo } from '#test/kit/chain/test-bus.ts';
 
 const MINUTE_MS = 60_000;
@@ -70,6 +71,31 @@ test('an order that the chain has refused can be replayed, or signed again', () 
   host.message(again);
   expect(letters(host)).toEqual(['no-such-policy@0', 'no-such-policy@1']);
   expect(host.take()).toEqual([again]);
+});
+
+test('an order that the chain has just refused is not taken back from a peer that does not know yet', () => {
+  const host = ingestHost();
+  const forward = () =>
+    host.send({ kind: 'forwarded', from: 'v2', transactions: encodeTransactions([policyTx()]) });
+  host.message(policyTx());
+  host.send({ kind: 'refused', ids: idsOf(host.take()), reasons: ['policy-exists'] });
+  host.advance(6000);
+  forward();
+  expect(host.take()).toEqual([]);
+  // A peer that still has it has found it valid, and needs the others to get a block.
+  host.advance(6000);
+  forward();
+  expect(host.take()).toEqual([policyTx()]);
+});
+
+test('a second proof of an offence that the chain has punished is not taken back from a peer', () => {
+  const host = ingestHost();
+  const transactions = encodeTransactions([twoVotesTx(keys.v4, 3)]);
+  host.send({ kind: 'forwarded', from: 'v2', transactions });
+  expect(host.take()).toHaveLength(1);
+  host.send({ kind: 'refused', ids: idsOf(host.take()), reasons: ['committed'] });
+  host.send({ kind: 'forwarded', from: 'v2', transactions });
+  expect(host.take()).toEqual([]);
 });
 
 test('a detection that has expired without a block is no duplicate when it is signed again', () => {

@@ -127,3 +127,21 @@ test('nothing is tried beside a block that is under way, on whose messages the w
   tell({ kind: 'pending', count: 1, latestMs: 0 });
   expect(pass(20_000, 3).trials).toEqual([]);
 });
+
+test('waiting messages are tried as soon as a view has failed, before further failures lengthen the view timeout', () => {
+  const { tell, pass, machine } = validator();
+  machine.standing = 'observer';
+  tell({ kind: 'pending', count: 1, latestMs: 0 });
+  expect(pass(1000, 3).trials).toEqual([]);
+  machine.viewChanges += 1;
+  expect(pass(500, 3).trials).toHaveLength(1);
+  expect(pass(2000, 3).trials).toEqual([]);
+});
+
+test('nothing is tried while a certified block is missing, because it may have messages', () => {
+  const { tell, pass, machine } = validator();
+  machine.standing = 'observer';
+  machine.highQc = { ...machine.highQc, view: 1, blockHash: 'ab'.repeat(32) };
+  tell({ kind: 'pending', count: 1, latestMs: 0 });
+  expect(pass(20_000, 3).trials).toEqual([]);
+});
