@@ -5,7 +5,7 @@
  * looks at the table before it handles data.
  *
  * The supervisor writes it and every thread reads it. A thread writes only about its own actors,
- * and only when their restart was granted in advance or their number has been used already.
+ * and only when their restart was granted in advance or their deliveries have to be resent.
  */
 const EPOCH = 0;
 const FIRST = 32;
@@ -44,8 +44,10 @@ export type Register = {
    * ready.
    */
   open(actor: number): void;
-  /** Gives the actor the next incarnation number, and leaves its life as it is. */
-  skip(actor: number): void;
+  /** Changes whenever the actor's unconfirmed deliveries have to be resent: with each incarnation, and with `repeat`. */
+  round(actor: number): number;
+  /** Makes senders resend their unconfirmed deliveries, although no incarnation has ended. */
+  repeat(actor: number): void;
   /** The next incarnation is ready. */
   begin(actor: number): void;
   /**
@@ -67,7 +69,7 @@ export type Register = {
 };
 
 /** Words for each actor, and what they hold. */
-const WORDS = 5;
+const WORDS = 6;
 /**
  * The incarnation and its life state share one word, so that no reader sees an actor as gone together with an outdated incarnation
  * number.
@@ -81,11 +83,14 @@ const PERMISSION = 1;
 const REASON = 2;
 const SENDERS = 3;
 const LEAVING = 4;
+const REPEATS = 5;
 export const registerBytes = (actors: number): number => (FIRST + WORDS * actors) * 4;
 
 export const openRegister = (memory: SharedArrayBuffer): Register => {
   const words = new Int32Array(memory);
   const place = (actor: number): number => FIRST + WORDS * actor;
+  const incarnation = (actor: number): number =>
+    Atomics.load(words, place(actor) + STATE) >>> LIFE_BITS;
   const isLiving = (state: number): boolean =>
     [LIVES.indexOf('up'), OPENING].includes(state & LIFE_MASK);
   /** Uses compare-and-swap, because the main thread and the actor's thread may update the state concurrently. */
@@ -93,14 +98,14 @@ export const openRegister = (memory: SharedArrayBuffer): Register => {
     const at = place(actor) + STATE;
     for (;;) {
       const was = Atomics.load(words, at);
-      const incarnation = (was >>> LIFE_BITS) + (isEnd && isLiving(was) ? 1 : 0);
-      const state = (incarnation << LIFE_BITS) | life;
+      const next = (was >>> LIFE_BITS) + (isEnd && isLiving(was) ? 1 : 0);
+      const state = (next << LIFE_BITS) | life;
       if (Atomics.compareExchange(words, at, was, state) === was) return;
     }
   };
   return {
     epoch: () => Atomics.load(words, EPOCH),
-    incarnation: (actor) => Atomics.load(words, place(actor) + STATE) >>> LIFE_BITS,
+    incarnation,
     life: (actor) => LIVES[Atomics.load(words, place(actor) + STATE) & LIFE_MASK] ?? 'down',
     end: (actor, life, reason = 'shutdown') => {
       const at = place(actor);
@@ -116,8 +121,9 @@ export const openRegister = (memory: SharedArrayBuffer): Register => {
     leave: (actor) => void Atomics.store(words, place(actor) + LEAVING, 1),
     isLeaving: (actor) => Atomics.load(words, place(actor) + LEAVING) === 1,
     open: (actor) => change(actor, OPENING),
-    skip: (actor) => {
-      Atomics.add(words, place(actor) + STATE, 1 << LIFE_BITS);
+    round: (actor) => incarnation(actor) + Atomics.load(words, place(actor) + REPEATS),
+    repeat: (actor) => {
+      Atomics.add(words, place(actor) + REPEATS, 1);
       Atomics.add(words, EPOCH, 1);
     },
     begin: (actor) => {

@@ -39,7 +39,8 @@ type Channel = {
   readonly items: Item[];
   /** How many of `items` have been written to the lane. */
   sent: number;
-  incarnation: number;
+  /** The receiver's round in which they were written. */
+  round: number;
   /** The newest number that the core has used. */
   last: number;
 };
@@ -111,10 +112,10 @@ export class Deliveries {
     for (const channel of this.channels.values()) {
       this.collect(channel);
       const { target } = channel.route;
-      const incarnation = this.host.incarnation(target);
+      const round = this.host.round(target);
       if (this.host.gone(target)) this.abandon(channel);
-      else if (incarnation !== channel.incarnation) {
-        channel.incarnation = incarnation;
+      else if (round !== channel.round) {
+        channel.round = round;
         if (channel.sent > 0) this.mailbox.metrics.count('deliveries_repeated', channel.sent);
         channel.sent = 0;
       }
@@ -134,8 +135,8 @@ export class Deliveries {
   private channelOf(route: Route, confirmed: Confirmations): Channel {
     const known = this.channels.get(route.target);
     if (known !== undefined) return known;
-    const incarnation = this.host.incarnation(route.target);
-    const fresh: Channel = { route, confirmed, items: [], sent: 0, incarnation, last: 0 };
+    const round = this.host.round(route.target);
+    const fresh: Channel = { route, confirmed, items: [], sent: 0, round, last: 0 };
     this.channels.set(route.target, fresh);
     return fresh;
   }

@@ -37,6 +37,8 @@ export type Host = {
   soon(): void;
   random(): number;
   incarnation(actor: number): number;
+  /** Changes whenever the actor's unconfirmed deliveries have to be resent. */
+  round(actor: number): number;
   /** The incarnation with which the actor began. */
   first(actor: number): number;
   gone(actor: number): boolean;

@@ -217,13 +217,13 @@ export const hostOf = (
   const dead = lettersTo(places, outside.post, log);
   const program = new ProgramQuestions(dead);
   return {
-    ...{ pool, sight, program },
+    ...{ pool, sight, program, flightMessages },
     tree: outside.tree,
-    flightMessages,
     touch: (what) => shell().touch(what),
     soon: () => shell().soon(),
     random: randomWords(seed),
     incarnation: (actor) => register.incarnation(actor),
+    round: (actor) => register.round(actor),
     first: (actor) => places[actor]?.firstLife ?? 0,
     gone: (actor) => register.life(actor) === 'gone',
     down: (actor) => register.life(actor) === 'down',

@@ -114,11 +114,11 @@ export class Wiring implements Lanes {
 
   /**
    * Called before an actor is born. Deliveries are resent once for each incarnation number. Nobody waits for a `brutal_kill` actor, so
-   * it may have read those that were meant for its successor, which then needs a number of its own.
+   * it may have read those that were meant for its successor, so they are resent once more.
    */
   succeed(actor: number): void {
     const { register } = this.machine;
-    if (this.unconfirmedIn.get(actor) === register.incarnation(actor)) register.skip(actor);
+    if (this.unconfirmedIn.get(actor) === register.incarnation(actor)) register.repeat(actor);
     this.unconfirmedIn.delete(actor);
   }
 

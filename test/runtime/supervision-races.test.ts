@@ -196,3 +196,21 @@ test('a delivery that an actor takes after it has been killed is sent to its suc
   await settled('a', 3);
   await until(hasJob);
 });
+
+test('a watcher hears once of an actor that is killed with an unconfirmed delivery', async () => {
+  const sender = actor('sender', fixture('gated-sender'));
+  await begin([host(), line('a', { shutdownMs: 'brutal_kill' }), sender]);
+  const counters = () => numbersOf(system, 'sender')?.counters;
+  await until(async () => (await system.inside.inspect('a')).messages.length > 0);
+  await hold('h', 'step', () => system.tell(to('h'), { kind: 'fall' }));
+  await system.inside.restart('a');
+  await until(() => counters()?.deaths === 1);
+  order('h', 'step', GO);
+  await settled('a', 2);
+  await until(() => counters()?.deliveries_repeated === 2);
+  await system.inside.inspect('sender'); // Its thread answers after the pass in which it has resent the delivery.
+  expect(counters()?.deaths).toBe(1);
+  expect(system.seen.findLast((e) => e.kind === 'started' && e.path === 'a')).toMatchObject({
+    incarnation: 1,
+  });
+});
