@@ -6,6 +6,7 @@ import type { Message } from '../mailbox/message.ts';
 import { Queue } from '../mailbox/queue.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
+import { isAlive } from './stopping.ts';
 import type { Thread } from './threads.ts';
 
 /** The limit on waiting tells per actor, including those that do not fit into its mailbox. */
@@ -21,8 +22,8 @@ type Backlog = {
   readonly waiting: Queue<(isTaken: boolean) => void>;
   /** The thread to which all of these messages have been sent. */
   thread: Thread | undefined;
-  /** Resolves when no message is left. */
-  readonly emptied: PromiseWithResolvers<void>;
+  /** Set by a shutdown, which waits until no more of these messages will be read. */
+  awaited?: PromiseWithResolvers<void>;
 };
 
 export class ProgramTells {
@@ -56,9 +57,15 @@ export class ProgramTells {
     return this.backlogs.get(member)?.told.length ?? 0;
   }
 
-  /** Resolves when the actor has begun to handle all waiting tells. Undefined if there are none. */
+  /**
+   * Resolves when the actor has begun to handle all waiting tells, or no longer runs, because a shutdown restarts nobody. Undefined if
+   * there is nothing to wait for.
+   */
   begun(member: Member): Promise<void> | undefined {
-    return this.backlogs.get(member)?.emptied.promise;
+    const backlog = this.backlogs.get(member);
+    if (backlog === undefined || !isAlive(member)) return undefined;
+    backlog.awaited ??= Promise.withResolvers();
+    return backlog.awaited.promise;
   }
 
   /** All actors have ended, so what still waits is reported as unread. */
@@ -79,6 +86,7 @@ export class ProgramTells {
     const hasEnded = population.hasEnded(member);
     if (hasEnded) this.unread(member, told.length - waiting.length);
     if (hasEnded || told.length === 0) return this.close(member, backlog);
+    if (!isAlive(member)) backlog.awaited?.resolve();
     const thread = population.thread(member);
     if (thread === backlog.thread) return;
     backlog.thread = thread;
@@ -99,12 +107,7 @@ export class ProgramTells {
     const known = this.backlogs.get(member);
     if (known !== undefined) return known;
     const thread = this.population.thread(member);
-    const backlog: Backlog = {
-      told: new Queue(),
-      waiting: new Queue(),
-      thread,
-      emptied: Promise.withResolvers(),
-    };
+    const backlog: Backlog = { told: new Queue(), waiting: new Queue(), thread };
     this.backlogs.set(member, backlog);
     this.looking ??= setInterval(() => {
       for (const one of this.backlogs.keys()) this.update(one);
@@ -112,8 +115,8 @@ export class ProgramTells {
     return backlog;
   }
 
-  private close(member: Member, { waiting, emptied }: Backlog): void {
-    emptied.resolve();
+  private close(member: Member, { waiting, awaited }: Backlog): void {
+    awaited?.resolve();
     while (waiting.length > 0) waiting.shift()(false);
     this.backlogs.delete(member);
     if (this.backlogs.size > 0) return;

@@ -96,7 +96,7 @@ export type ShutdownListener = {
   readonly report: (event: RuntimeEvent) => void;
   /** Resolves when the actor has ended by itself. */
   readonly ended: (member: Member) => Promise<void>;
-  /** Resolves when the actor has begun to handle all of the program's tells. Undefined if none are waiting. */
+  /** Resolves when the actor has begun to handle all of the program's tells, or no longer runs. Undefined if none are waiting. */
   readonly told: (member: Member) => Promise<void> | undefined;
 };
 

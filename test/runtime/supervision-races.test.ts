@@ -22,10 +22,10 @@ let system: TestSystem;
 let orders: Int32Array;
 afterEach(async () => void (await system.end()));
 
-const begin = async (root: Parameters<typeof testSystem>[0]): Promise<void> => {
+const begin = async (...given: Parameters<typeof testSystem>): Promise<void> => {
   orders = new Int32Array(new SharedArrayBuffer(WORDS * 4));
   setEnvironmentData('gated', orders);
-  system = await testSystem(root);
+  system = await testSystem(...given);
 };
 const line = (name: string, more: Partial<ActorSpec> = {}) =>
   actor(name, fixture('gated'), { actor: 'gated', thread: '.h', ...more });
@@ -213,4 +213,16 @@ test('a watcher hears once of an actor that is killed with an unconfirmed delive
   expect(system.seen.findLast((e) => e.kind === 'started' && e.path === 'a')).toMatchObject({
     incarnation: 1,
   });
+});
+
+test('a shutdown does not wait for a crashed actor to read its tells', async () => {
+  const shutdownMs = 60_000;
+  await begin([host({ shutdownMs })], { shutdown: [{ name: 'flows', deadlineMs: shutdownMs }] });
+  await hold('h', 'step', () => system.tell(to('h'), { kind: 'fall' }));
+  await system.tell(to('h'), { kind: 'end' });
+  const stopping = system.stop();
+  await until(() => system.seen.some(({ kind }) => kind === 'phase'));
+  order('h', 'step', GO);
+  expect((await stopping).elapsedMs).toBeLessThan(shutdownMs / 4);
+  expect(system.deadLetters().total).toBe(1);
 });
