@@ -10,7 +10,7 @@ import type { Setting } from '../spec.ts';
 import type { Member } from '../system/member.ts';
 import type { Population } from '../system/population.ts';
 import type { Beat, Inspection } from '../system/thread.ts';
-import type { Thread } from '../system/threads.ts';
+import { type Thread, whileAlive } from '../system/threads.ts';
 import { withDeadline } from '../thread/port.ts';
 import type { Span, TapReading, TapWish, TraceSummary } from '../trace/sightings.ts';
 import { noActor } from './actor-names.ts';
@@ -90,9 +90,9 @@ const threadOf = (population: Population, member: Member): Thread => {
   return thread;
 };
 
-const sys = <T>(work: Promise<T>, member: Member, more = ''): Promise<T> => {
+const sys = <T>(thread: Thread, work: Promise<T>, member: Member, more = ''): Promise<T> => {
   const what = `${member.place.path}: thread ${member.place.thread} is in a long step or in native code${more}`;
-  return withDeadline(work, SYS_DEADLINE_MS, what);
+  return withDeadline(whileAlive(thread, work, member.place.path), SYS_DEADLINE_MS, what);
 };
 
 export const insideOf = (outer: Outer): Inside => {
@@ -106,7 +106,7 @@ export const insideOf = (outer: Outer): Inside => {
     const work = thread.control
       .suspend(member.place.index, suspended)
       .then(() => outer.told(member, `${done} by an operator`));
-    await sys(work, member, ` (it is ${done} when its thread answers)`);
+    await sys(thread, work, member, ` (it is ${done} when its thread answers)`);
   };
   return {
     spansOf: async (prefix) => sightings.spansOf(prefix),
@@ -120,7 +120,8 @@ export const insideOf = (outer: Outer): Inside => {
     settings: async () => outer.settings,
     inspect: async (path) => {
       const member = memberOf(population, path);
-      return sys(threadOf(population, member).control.inspect(member.place.index), member);
+      const thread = threadOf(population, member);
+      return sys(thread, thread.control.inspect(member.place.index), member);
     },
     suspend: (path) => suspend(path, true),
     resume: (path) => suspend(path, false),

@@ -226,3 +226,10 @@ test('a shutdown does not wait for a crashed actor to read its tells', async () 
   expect((await stopping).elapsedMs).toBeLessThan(shutdownMs / 4);
   expect(system.deadLetters().total).toBe(1);
 });
+
+test.each(['suspend', 'inspect'] as const)('%s says so if its thread ends first', async (verb) => {
+  await begin([host()]);
+  await hold('h', 'step', () => system.tell(to('h'), { kind: 'fall' }));
+  const failing = expect(system.inside[verb]('h')).rejects.toThrow('h: the thread ended');
+  await Promise.all([system.kill('h'), failing]);
+});
