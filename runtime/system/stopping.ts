@@ -45,7 +45,8 @@ export const stopActor = async (
   member.state = 'stopped';
   population.end(member, forGood);
   if (inTime || thread === undefined || !thread.alive()) return true;
-  return thread.terminate('killed', `${member.place.path} did not stop within its time limit`);
+  const text = `${member.place.path} failed to close, or did not stop within its time limit`;
+  return thread.terminate('killed', text);
 };
 
 /**

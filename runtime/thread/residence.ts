@@ -180,10 +180,10 @@ export class Residence implements ThreadControl {
       this.withdraw(mailbox);
       this.reportUnhandled(mailbox);
       mailbox.close();
-      const closing = closeIo(mailbox);
-      if (limitMs !== undefined) await withDeadline(closing, limitMs, 'closing its io');
-      else if (waits) await closing;
-      else closing.catch((error: unknown) => logFailedClose(this.host, mailbox, error));
+      let closing = closeIo(mailbox);
+      if (limitMs !== undefined) closing = withDeadline(closing, limitMs, 'closing its io');
+      closing.catch((error: unknown) => logFailedClose(this.host, mailbox, error));
+      if (waits) await closing;
     });
   }
 
@@ -390,11 +390,7 @@ export class Residence implements ThreadControl {
     // The closing may have to wait for its turn, and the shell would loop for ever over the unread messages meanwhile.
     this.shell.remove(mailbox);
     const { closeMs } = this.loaded.get(mailbox.index)!.resident;
-    try {
-      await this.close(mailbox.index, true, closeLimitMs(mailbox, closeMs));
-    } catch (error) {
-      logFailedClose(this.host, mailbox, error);
-    }
+    await this.close(mailbox.index, true, closeLimitMs(mailbox, closeMs)).catch(() => {}); // `close` has logged the error.
     this.telling.last({ kind: 'ended', actor: mailbox.index, reason, text });
   }
 }

@@ -233,3 +233,18 @@ test.each(['suspend', 'inspect'] as const)('%s says so if its thread ends first'
   const failing = expect(system.inside[verb]('h')).rejects.toThrow('h: the thread ended');
   await Promise.all([system.kill('h'), failing]);
 });
+
+test.each(['restart', 'shutdown', 'end'] as const)(
+  'the error of a close is logged once: %s',
+  async (cause) => {
+    await begin([host()]);
+    order('h', 'close', FULL);
+    if (cause === 'restart') await system.inside.restart('h');
+    if (cause === 'end') await system.tell(to('h'), { kind: 'end' });
+    if (cause !== 'shutdown') await settled('h', 2);
+    await system.stop();
+    expect(system.seen.filter((e) => e.kind === 'log' && e.level === 'error')).toMatchObject([
+      { path: 'h', text: 'closing failed', fields: { error: 'no space left' } },
+    ]);
+  },
+);
