@@ -10,7 +10,7 @@ import { OVERTAKEN_S_MAX } from './overtaken.ts';
 import type { Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
 import { isBeforeLogin, LOGIN, SMALL_BYTES } from './ssh-logins.ts';
-import { expectPayload, isEarlyAck, isNextPayload } from './stalls.ts';
+import { expectPayload, hasSeenSyn, isEarlyAck, isNextPayload } from './stalls.ts';
 import { followTcp, heedFastOpen } from './tcp.ts';
 import { clearTurn, newTurn, type Turn } from './turn.ts';
 
@@ -210,11 +210,17 @@ const isForeign = ({ words }: Connections, at: number, sequence: number): boolea
   return next !== 0 && distance > MISSED_BYTES_MAX;
 };
 
-/** Whether `p` is the SYN-ACK of another connection between the same ports, whose SYN has not replaced the old one. */
-const isReopened = (table: Connections, at: number, p: Segment): boolean => {
-  if (p.protocol !== TCP || firstState(p.tcpFlags) !== STATE.unaskedAnswer) return false;
+/**
+ * Whether `p` begins another connection between the same ports. A SYN-ACK stands in for a lost SYN only if it keeps the roles that the
+ * last SYN has shown. Otherwise a client could pose as the server of its own connection, and refuse logins that nobody has tried.
+ */
+const isReopened = (table: Connections, at: number, p: Segment, source: number): boolean => {
+  if (p.protocol !== TCP) return false;
   const state = table.words[at + E.state];
-  return (isOver(state) || state === STATE.midstream) && isForeign(table, at, p.sequence);
+  const first = firstState(p.tcpFlags);
+  if (first === STATE.begun) return isOver(state) || state === STATE.midstream;
+  if (first !== STATE.unaskedAnswer || !isOver(state) || !hasSeenSyn(table, at)) return false;
+  return (table.words[at + E.initiator]! | 0) !== source && isForeign(table, at, p.sequence);
 };
 
 /** Follows one packet; the returned turn is valid until the next call. */
@@ -234,7 +240,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
   const state = table.words[at + E.state];
   const idle = p.second - newestSecondOf(table.words, at);
   const opens = p.protocol === TCP && firstState(p.tcpFlags) === STATE.begun;
-  if (!known || idle > IDLE_MAX_S || (opens && isOver(state)) || isReopened(table, at, p)) {
+  if (!known || idle > IDLE_MAX_S || isReopened(table, at, p, source)) {
     const lightest = known ? keptWeightOf(table, at, p) : 0;
     begin(table, at, print, p, source, destination);
     if (lightest > 0) table.weights[at + E.lightest] = lightest;

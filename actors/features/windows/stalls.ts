@@ -24,6 +24,10 @@ export const expectPayload = ({ words }: Connections, at: number, p: Segment): v
   words[at + E.wait] = (p.sequence + 1 + p.payloadBytes) << WAIT_BITS;
 };
 
+/** Without its SYN, the initiator's next sequence number is unknown. */
+export const hasSeenSyn = ({ words }: Connections, at: number): boolean =>
+  (words[at + E.wait]! & SEQUENCE_MASK) !== 0;
+
 /** Whether `sequence` is that of the initiator's first byte, although it has sent more. If so, that byte is expected again. */
 export const rewindPayload = ({ words }: Connections, at: number, sequence: number): boolean => {
   const bytes = words[at + E.bytes]!;

@@ -104,7 +104,9 @@ const onUnaskedAnswer = (table: Connections, at: number, p: Segment): void => {
   }
   turn.settled = true;
   turn.again = !turn.fromInitiator;
-  const isProof = turn.fromInitiator && p.acknowledgement === table.words[at + E.expected];
+  // A SYN-ACK proves nothing, because a client can announce its SYN with a false SYN-ACK, which its server then seems to acknowledge.
+  const isPlain = turn.fromInitiator && (p.tcpFlags & syn) === 0;
+  const isProof = isPlain && p.acknowledgement === table.words[at + E.expected];
   table.words[at + E.state] = isProof ? STATE.complete : STATE.midstream;
   if (!turn.fromInitiator) {
     table.words[at + E.state] = STATE.unasked;

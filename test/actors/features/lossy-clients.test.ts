@@ -6,6 +6,7 @@ import {
   FIN_ACK,
   lastWindow,
   type Packet,
+  RST,
   SYN,
   SYN_ACK,
   windowsOf,
@@ -80,6 +81,34 @@ test('a port that is used again begins a new connection, although its SYN is los
     expect([of('forgeableSource'), of('handshakes')]).toEqual([0, 31]);
   }
   expect(ofClient(SEEN, connection(40_000, [1, 2]))('handshakes')).toBe(30);
+});
+
+test('a connection that was seen only in part ends with the next SYN on its ports', () => {
+  const parts = [connection(50_000, [3, 4]), connection(50_000, WHOLE, { first: 2 ** 30 })];
+  expect(ofClient(SEEN, ...parts)('handshakes')).toBe(31);
+});
+
+test('a client cannot make its server the proven initiator with a SYN-ACK of its own', () => {
+  const out = { from: CLIENT, to: SERVER, fromPort: 21, toPort: 80, atMs: 0 };
+  const back = { from: SERVER, to: CLIENT, fromPort: 80, toPort: 21, atMs: 0 };
+  const opening = connection(21, [0, 1, 2]);
+  const feigned = { ...out, flags: SYN_ACK, sequence: 100 };
+  const far = { ...out, flags: ACK, sequence: 2 ** 30, payload: 1 };
+  const reset = { ...out, flags: RST };
+  // A server responds to a SYN-ACK in an open connection with an acknowledgement (RFC 5961, 4.2).
+  const challenge = { ...back, flags: ACK, sequence: 2 ** 29, acknowledgement: 101 };
+  const tricks = [
+    [feigned, ...opening],
+    [...opening, challenge, reset, feigned, challenge],
+    [{ ...far, payload: 0 }, ...opening, far, feigned, challenge],
+    [feigned, far, ...opening, reset, feigned, challenge],
+  ];
+  // The server has a window as a source only if it begins enough itself.
+  const own = Array.from({ length: 100 }, (_, k) => ({ ...back, fromPort: 5_000 + k, flags: SYN }));
+  const handshakes = tricks.map((trick) =>
+    lastWindow(windowsOf([...own, ...trick]), 'source', SERVER, 10_000).of('handshakes'),
+  );
+  expect(handshakes).toEqual([0, 0, 0, 0]);
 });
 
 test('a refusal is no failed login if the sensor has lost the request', () => {
