@@ -14,7 +14,7 @@ import type { Turn } from './turn.ts';
 export type Losses = {
   /** When the sensor last missed a part of one of the host's handshakes; 0 = never. */
   missedSecond: number;
-  /** The completed handshakes that have not yet paid for an unproven request. */
+  /** The completed handshakes that have not yet paid for an unproven or a missed request. */
   spareHandshakes: number;
 };
 
@@ -34,12 +34,10 @@ type Known = { readonly connections: Connections; readonly segment: Segment };
 const showsGap = ({ connections, segment: p }: Known, turn: Turn): boolean =>
   isBeyondSeen(connections, turn.at, turn.fromInitiator ? p.sequence : p.acknowledgement);
 
-/** Whether the responder's payload answers a request of which the sensor has seen nothing. */
-const answersMissed = (known: Known, turn: Turn): boolean =>
-  turn.initiatorBytes === 0 ||
-  (turn.lastAnswerBytes > known.segment.payloadBytes && showsGap(known, turn));
-
-const disregard = (turn: Turn): void => {
+/** A client can feign loss, so only a few of its turns are disregarded. */
+const disregard = (client: Losses, turn: Turn): void => {
+  if (client.spareHandshakes < HANDSHAKES_PER_UNPROVEN) return;
+  client.spareHandshakes -= HANDSHAKES_PER_UNPROVEN;
   turn.asked = turn.stalled = turn.closed = false;
   turn.readBytes = turn.refusedForm = turn.refusedRequest = turn.guess = 0;
   turn.refusedLogins = Math.min(0, turn.refusedLogins);
@@ -55,7 +53,7 @@ export const allowForLoss = (known: Known, client: Losses, turn: Turn): void => 
   if (turn.completed && client.spareHandshakes < SPARE_HANDSHAKES_MAX) client.spareHandshakes += 1;
   if (!isLossy(client, second)) return;
   // The missed request may have had no password, or the same one as before.
-  if (turn.refusedLogins > 0 && turn.isProven && answersMissed(known, turn)) disregard(turn);
+  if (turn.refusedLogins > 0 && turn.isProven && turn.initiatorBytes === 0) disregard(client, turn);
   // The missed segments may be the login and the FIN of an SSH client that gave up waiting for its result.
   if (turn.closed && hasOneLogin(turn) && showsGap(known, turn)) turn.isLoginUnseen = true;
   // Requests after the end of a connection are no effect of loss. Clients send them during an outage, and are protected by them.
@@ -63,9 +61,7 @@ export const allowForLoss = (known: Known, client: Losses, turn: Turn): void => 
   if (!turn.stalled && !isForgeable(turn)) return;
   // Loss also hides that a server without a backend ends such connections, so an innocent client needs this doubt.
   if (turn.initiatorBytes === 0) return;
-  if (client.spareHandshakes < HANDSHAKES_PER_UNPROVEN) return;
-  client.spareHandshakes -= HANDSHAKES_PER_UNPROVEN;
-  disregard(turn);
+  disregard(client, turn);
 };
 
 const BRIEF_MS_MAX = 2_000;

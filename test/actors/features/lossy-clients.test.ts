@@ -118,6 +118,21 @@ test('a refusal is no failed login if the sensor has lost the request', () => {
   expect(ofClient(SEEN, refused)('authSessions')).toBe(1);
 });
 
+test('a guesser cannot pass its requests off as lost', () => {
+  const refused = (port: number, order: readonly number[]): Packet[] =>
+    connection(port, order, { speech: SPEECH.refusal });
+  // The sensor does not see a request that comes in IP fragments.
+  const unseen = Array.from({ length: 20 }, (_, k) => refused(50_000 + k, [0, 1, 2, 4, 5])).flat();
+  expect(ofClient(LOSSY, unseen)('authSessions')).toBeGreaterThanOrEqual(10);
+
+  // Two segments that change places leave what looks like a gap, and FTP asks for the password before it refuses it.
+  const [request, refusal] = refused(50_000, [3, 4]) as [Packet, Packet];
+  const half = { ...request, payload: 70, speech: SPEECH.other };
+  const prompt = { ...refusal, sequence: 881, payload: 20, speech: SPEECH.other };
+  const swapped = [{ ...half, sequence: 171 }, half, prompt, refusal];
+  expect(ofClient(LOSSY, refused(50_000, [0, 1, 2]), swapped)('authSessions')).toBe(1);
+});
+
 test('an SSH session is no certain failure if the sensor has lost its login', () => {
   const doubtOf = (lostBytes: number): number => {
     const out = { from: CLIENT, to: SERVER, fromPort: 50_000, toPort: 80, flags: ACK, atMs: 0 };
