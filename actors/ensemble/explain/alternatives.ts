@@ -138,7 +138,7 @@ const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
     return '; this window does not count towards a drop, because another machine could have forged part of its traffic';
   }
   if (payload.type === 'dos' && outage.safeParse(evidence).success) {
-    return '; this traffic does not count towards a drop, because a legitimate client causes the same during an outage, or if the sensor loses packets';
+    return '; this traffic does not count towards a drop, because a legitimate client causes the same during an outage or when the sensor loses packets';
   }
   if (lacksRule) return ', or no rule reported it by itself';
   const isExcused = accusersOfVote(payload).includes('math') && coping.safeParse(evidence).success;
