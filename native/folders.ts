@@ -2,18 +2,20 @@
  * Makes folders, for their owner only. Node's `recursive` option is not used: it reports a read-only disk as ENOENT, and it
  * tries for ever where a file system answers ENOENT although the parent exists, as /proc does. No signal handler runs meanwhile.
  */
-import { mkdirSync, promises, statSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { codeOf } from './disk-refusal.ts';
+
+// Every actor thread loads this file, and an import of these modules would take it a millisecond.
+const fs = process.getBuiltinModule('node:fs');
+const { dirname } = process.getBuiltinModule('node:path');
 
 const PRIVATE = { mode: 0o700 };
 
 const makeOne = (folder: string): string | undefined => {
   try {
-    mkdirSync(folder, PRIVATE);
+    fs.mkdirSync(folder, PRIVATE);
     return folder;
   } catch (error) {
-    if (codeOf(error as Error) !== 'EEXIST' || !statSync(folder).isDirectory()) throw error;
+    if (codeOf(error as Error) !== 'EEXIST' || !fs.statSync(folder).isDirectory()) throw error;
     return undefined;
   }
 };
@@ -34,10 +36,11 @@ export const makeFolder = (folder: string): string | undefined => {
 };
 
 const makeOneAsync = (folder: string): Promise<string | undefined> =>
-  promises.mkdir(folder, PRIVATE).then(
+  fs.promises.mkdir(folder, PRIVATE).then(
     () => folder,
     async (error: Error) => {
-      if (codeOf(error) !== 'EEXIST' || !(await promises.stat(folder)).isDirectory()) throw error;
+      if (codeOf(error) !== 'EEXIST' || !(await fs.promises.stat(folder)).isDirectory())
+        throw error;
       return undefined;
     },
   );

@@ -3,6 +3,7 @@
  * thread. `lodging.ts` binds it to a real thread.
  */
 import { openCustody } from '#native/custody.ts';
+import { makeFolder } from '#native/folders.ts';
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { openRegister } from '#native/lanes/register.ts';
@@ -273,7 +274,6 @@ export class Residence implements ThreadControl {
     const { io, core } = entry.actor;
     if (io !== undefined) {
       const { config, dataDir } = entry.resident;
-      const { makeFolder } = await import('#native/folders.ts'); // The import takes a millisecond, and only io needs it.
       makeFolder(dataDir);
       const { custody, setup, outside } = this;
       const traceparent = (): string => this.sight.traceparent();
