@@ -88,13 +88,11 @@ const givesUp =
     line.wait(8e6);
     for (const text of last) send(line, text);
     line.wait(openUs);
-    const closing = packets.length;
     line.close('client');
-    // The server's kernel acknowledges the FIN, but sends none.
-    packets.length = closing + 2;
-    packets.push({ ...packets.pop()!, flags: TCP_FLAG.ack });
-    line.wait(20e6);
-    line.close('server');
+    // The server's kernel acknowledges the FIN, but sends its own only when the server is restarted.
+    const end = packets.splice(-2);
+    packets.push({ ...end[0]!, flags: TCP_FLAG.ack });
+    packets.push(...end.map((packet) => ({ ...packet, timeUs: packet.timeUs + 20e6 })));
   };
 
 const ALERT = '\x15\x03\x03'.padEnd(7, 'a');
