@@ -1,5 +1,6 @@
 /** Updates a known TCP conversation with its next segment. */
 import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
+import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { NON_WEB_PORTS } from '#proto/service-ports.ts';
 import { isKnownLogin, LOGIN_IN_HEADER, SENT_TO_LOGIN, UNSEEN_LOGIN } from '#proto/web-logins.ts';
 import { type Connections, E, HALF_BITS, LOW_HALF, REFUSALS_MAX, STATE } from './conversation.ts';
@@ -106,13 +107,15 @@ const onUnaskedAnswer = (table: Connections, at: number, p: Segment): void => {
   turn.again = !turn.fromInitiator;
   // A SYN-ACK proves nothing, because a client can announce its SYN with a false SYN-ACK, which its server then seems to acknowledge.
   const isPlain = turn.fromInitiator && (p.tcpFlags & syn) === 0;
-  const isProof = isPlain && p.acknowledgement === table.words[at + E.expected];
+  turn.isHandshakeMissed = isPlain && p.acknowledgement === table.words[at + E.expected];
+  // A server also acknowledges a false SYN-ACK in a connection that the sensor has forgotten. Only its port tells it from a client.
+  const isProof = turn.isHandshakeMissed && p.sourcePort >= CLIENT_PORT_FROM;
   table.words[at + E.state] = isProof ? STATE.complete : STATE.midstream;
   if (!turn.fromInitiator) {
     table.words[at + E.state] = STATE.unasked;
     table.words[at + E.expected] = p.acknowledgement;
   }
-  turn.completed = turn.isHandshakeMissed = isProof;
+  turn.completed = isProof;
   if (isProof) table.words[at + E.expected] = p.second;
 };
 

@@ -102,13 +102,15 @@ test('a client cannot make its server the proven initiator with a SYN-ACK of its
     [...opening, challenge, reset, feigned, challenge],
     [{ ...far, payload: 0 }, ...opening, far, feigned, challenge],
     [feigned, far, ...opening, reset, feigned, challenge],
+    // The sensor has forgotten the connection, because it was idle or the table was full.
+    [feigned, challenge],
   ];
   // The server has a window as a source only if it begins enough itself.
   const own = Array.from({ length: 100 }, (_, k) => ({ ...back, fromPort: 5_000 + k, flags: SYN }));
   const handshakes = tricks.map((trick) =>
     lastWindow(windowsOf([...own, ...trick]), 'source', SERVER, 10_000).of('handshakes'),
   );
-  expect(handshakes).toEqual([0, 0, 0, 0]);
+  expect(handshakes).toEqual([0, 0, 0, 0, 0]);
 });
 
 test('a refusal is no failed login if the sensor has lost the request', () => {
