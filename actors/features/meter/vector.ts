@@ -1,5 +1,4 @@
 /** Writes a finished flow as its 79 features and its metadata columns. No value is NaN or infinite. */
-
 import { CONTEXT } from '#proto/context.ts';
 import { CLOSE_REASONS, type CloseReason, F, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';
 import { isPartlyMissed } from './missed.ts';

@@ -136,6 +136,10 @@ export const launch = (
     stderr += text;
     heard();
   });
+  // A process may end before it has read what a test types. Its result then shows whether that is a fault.
+  child.stdin?.on('error', (fault: NodeJS.ErrnoException) => {
+    if (fault.code !== 'EPIPE') throw fault;
+  });
   const signal = (name: NodeJS.Signals): void => {
     if (child.pid === undefined) return;
     try {
