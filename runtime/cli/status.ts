@@ -22,6 +22,9 @@ import type { Command } from './command.ts';
 import { askNode, NODE_USAGE } from './running-node.ts';
 import { SUMMARIES } from './summaries.ts';
 
+const namedLines = (texts: { readonly [name: string]: string }): readonly string[] =>
+  Object.entries(texts).map(([name, text]) => `  ${name}  ${text}`);
+
 export const statusText = (
   status: NodeStatus,
   tree: TreeNode,
@@ -32,23 +35,21 @@ export const statusText = (
   const idle = actors
     .filter((one) => one.state !== 'running' || one.suspended)
     .map((one) => `${one.path} ${one.suspended ? 'suspended' : one.state}`);
-  const roots = Object.entries(stateRootsOf(tree)).map(([name, root]) => `  ${name}  ${root}`);
-  const genesis = Object.entries(genesisOf(tree)).map(([name, text]) => `  ${name}  ${text}`);
+  const roots = namedLines(stateRootsOf(tree));
+  const genesis = namedLines(genesisOf(tree));
   const peers = peersOf(tree);
   const heights = Object.entries(heightsOf(tree)).map(
     ([name, height]) => `  ${name}  height ${height}, ${peers[name] ?? 0} peers`,
   );
-  const brakes = Object.entries(brakesOf(tree)).map(([name, why]) => `  ${name}  ${why}`);
-  const limitations = Object.entries(limitationsOf(tree)).map(
-    ([name, what]) => `  ${name}  ${what}`,
-  );
+  const brakes = namedLines(brakesOf(tree));
+  const limitations = namedLines(limitationsOf(tree));
   const unenforced = Object.entries(unenforcedOf(tree)).flatMap(([name, lines]) =>
     lines.map((line) => `  ${name}  ${line}`),
   );
   const guarded = guardedOf(tree).map((line) => `  ${line}`);
-  const bystanders = Object.entries(bystandersOf(tree)).map(([name, why]) => `  ${name}  ${why}`);
-  const stalled = Object.entries(stalledOf(tree)).map(([name, why]) => `  ${name}  ${why}`);
-  const others = Object.entries(othersOf(tree)).map(([name, how]) => `  ${name}  ${how}`);
+  const bystanders = namedLines(bystandersOf(tree));
+  const stalled = namedLines(stalledOf(tree));
+  const others = namedLines(othersOf(tree));
   const disagreements = Object.values(disagreementsOf(tree))
     .flat()
     .map((line) => `  ${line}`);

@@ -141,19 +141,21 @@ const byBranch = <T>(
 export const factsOf = (tree: TreeNode, fact: string): { readonly [branch: string]: string } =>
   byBranch(tree, ({ facts }) => facts?.[fact]);
 
+/** The same for a fact that is withdrawn by setting it to ''. Withdrawn ones are left out. */
+const currentFactsOf = (tree: TreeNode, fact: string): { readonly [branch: string]: string } =>
+  Object.fromEntries(Object.entries(factsOf(tree, fact)).filter(([, text]) => text !== ''));
+
 /** The state root of each validator, by the name of its branch. */
 export const stateRootsOf = (tree: TreeNode): { readonly [validator: string]: string } =>
   factsOf(tree, 'state_root');
 
 /** The reason why each braked agent of this node enforces nothing, by branch or name. Empty if no brake is engaged. */
 export const brakesOf = (tree: TreeNode): { readonly [agent: string]: string } =>
-  Object.fromEntries(Object.entries(factsOf(tree, 'brake')).filter(([, why]) => why !== ''));
+  currentFactsOf(tree, 'brake');
 
 /** What actors of this node cannot do, such as what an agent cannot enforce on its host. Empty where there is nothing of the kind. */
 export const limitationsOf = (tree: TreeNode): { readonly [agent: string]: string } =>
-  Object.fromEntries(
-    Object.entries(factsOf(tree, 'limitations')).filter(([, what]) => what !== ''),
-  );
+  currentFactsOf(tree, 'limitations');
 
 /** The committed policies that each agent of this node refuses, holds or cannot apply, a line each. Empty if all are enforced. */
 export const unenforcedOf = (tree: TreeNode): { readonly [agent: string]: readonly string[] } =>
@@ -178,14 +180,14 @@ export const genesisOf = (tree: TreeNode): { readonly [validator: string]: strin
 /** Why validators do not take part in agreement, by name. Empty while all of them do. */
 export const bystandersOf = (tree: TreeNode): { readonly [validator: string]: string } =>
   Object.fromEntries([
-    ...Object.entries(factsOf(tree, 'unserved')).filter(([, why]) => why !== ''),
-    ...Object.entries(factsOf(tree, 'clock')).filter(([, why]) => why !== ''),
+    ...Object.entries(currentFactsOf(tree, 'unserved')),
+    ...Object.entries(currentFactsOf(tree, 'clock')),
     ...Object.entries(factsOf(tree, 'standing')).filter(([, standing]) => standing !== 'member'),
   ]);
 
 /** Why validators have been unable to commit for a while, by name. Empty while the chain grows or is only idle. */
 export const stalledOf = (tree: TreeNode): { readonly [validator: string]: string } =>
-  Object.fromEntries(Object.entries(factsOf(tree, 'stalled')).filter(([, why]) => why !== ''));
+  currentFactsOf(tree, 'stalled');
 
 /** The height of each validator's chain. */
 export const heightsOf = (tree: TreeNode): { readonly [validator: string]: number } =>
