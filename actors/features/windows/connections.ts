@@ -239,7 +239,6 @@ export const follow = (table: Connections, p: Segment): Turn => {
   turn.at = at;
   const state = table.words[at + E.state];
   const idle = p.second - newestSecondOf(table.words, at);
-  const opens = p.protocol === TCP && firstState(p.tcpFlags) === STATE.begun;
   if (!known || idle > IDLE_MAX_S || isReopened(table, at, p, source)) {
     const lightest = known ? keptWeightOf(table, at, p) : 0;
     begin(table, at, print, p, source, destination);
@@ -248,7 +247,8 @@ export const follow = (table: Connections, p: Segment): Turn => {
   }
   turn.idleSeconds = idle;
   turn.fromInitiator = (table.words[at + E.initiator]! | 0) === source;
-  if (opens && state === STATE.unaskedAnswer && turn.fromInitiator && idle <= OVERTAKEN_S_MAX) {
+  const awaitsSyn = state === STATE.unaskedAnswer && turn.fromInitiator && idle <= OVERTAKEN_S_MAX;
+  if (awaitsSyn && p.protocol === TCP && firstState(p.tcpFlags) === STATE.begun) {
     const expected = table.words[at + E.expected]!;
     begin(table, at, print, p, source, destination);
     table.words[at + E.expected] = expected;
