@@ -2,11 +2,11 @@
  * Makes folders, for their owner only. Node's `recursive` option is not used: it reports a read-only disk as ENOENT, and it
  * tries for ever where a file system answers ENOENT although the parent exists, as /proc does. No signal handler runs meanwhile.
  */
+import { dirname } from 'node:path';
 import { codeOf } from './disk-refusal.ts';
 
-// Every actor thread loads this file, and an import of these modules would take it a millisecond.
+// Every actor thread loads this file, and an import of node:fs would take it a millisecond.
 const fs = process.getBuiltinModule('node:fs');
-const { dirname } = process.getBuiltinModule('node:path');
 
 const PRIVATE = { mode: 0o700 };
 

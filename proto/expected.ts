@@ -1,5 +1,4 @@
 /** The allowance that keeps an expected incident from leading to a policy again. */
-
 import { isGroup } from './group-address.ts';
 import { formatIp, parseIp } from './ip.ts';
 import { isDenial } from './threats.ts';

@@ -1,5 +1,4 @@
 /** Tells `status` which committed policies this agent does not enforce, and why. */
-
 import { holderOf, isOfBadCopy } from '#proto/ack-codes.ts';
 import { listedTargets } from '#proto/policy.ts';
 import { firstOf, plain } from '#proto/text.ts';

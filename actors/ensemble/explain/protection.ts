@@ -1,5 +1,4 @@
 /** Whether an order to block the source of an incident would be refused. */
-
 import { contains, parseIp, parseNetwork } from '#proto/ip.ts';
 import { isDenial } from '#proto/threats.ts';
 import type { Known } from './known.ts';

@@ -1,5 +1,4 @@
 /** Floods that stay on one link. They pass no router, and an IP firewall does not see ARP at all. */
-
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { isGroup } from '#proto/group-address.ts';
 import { parseIp } from '#proto/ip.ts';

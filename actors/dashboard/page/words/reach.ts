@@ -1,5 +1,4 @@
 /** Which packets of an attack a policy applies to, by its addresses, direction, ports and protocols. */
-
 import { type Address, contains, parseNetwork } from '#proto/ip.ts';
 import { isDenial } from '#proto/threats.ts';
 
