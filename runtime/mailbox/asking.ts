@@ -16,6 +16,7 @@ import { LastAnswers } from './last-answers.ts';
 import type { Message } from './message.ts';
 import type { Ticket } from './own-messages.ts';
 import type { Route } from './routes.ts';
+import { SmallMap } from './small-map.ts';
 import { WaitingQuestions } from './waiting-questions.ts';
 
 const ASK_DEADLINE_MS = 1000;
@@ -48,7 +49,7 @@ export class Asking {
   declare private readonly last: LastAnswers;
   private readonly queue = new WaitingQuestions();
   /** Numbers of the open questions that were asked with a key. */
-  private readonly keyed = new Map<string, number[]>();
+  private readonly keyed = new SmallMap<string, number[]>();
   /** Results of keyed questions that wait in the actor's own queue. To the core, these questions are still open. */
   private readonly unseen = new Map<string, Ticket>();
 
@@ -265,7 +266,10 @@ export class Asking {
   }
 
   private remember({ key }: OpenAsk, ask: number): void {
-    if (key !== undefined) this.keyed.set(key, [...(this.keyed.get(key) ?? []), ask]);
+    if (key === undefined) return;
+    const others = this.keyed.get(key);
+    if (others === undefined) this.keyed.set(key, [ask]);
+    else others.push(ask);
   }
 
   private takeAll(which: (entry: OpenAsk) => boolean, failure: AskFailure): void {

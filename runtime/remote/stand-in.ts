@@ -10,6 +10,7 @@ import type { Actor, Address, Delivered, DeliveryOutcome, ReplyTo } from '../act
 import type { Declined } from '../mailbox/declining.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message, Received } from '../mailbox/message.ts';
+import { SmallMap } from '../mailbox/small-map.ts';
 import { CAUSE } from '../trace/ring.ts';
 import { PassingOn } from './passing-on.ts';
 import { tellRecords } from './records.ts';
@@ -83,7 +84,10 @@ type Life = {
   readonly way: Way;
   mailbox: Mailbox | undefined;
   /** The open requests by number. `kind` is the message's index in the declaration. */
-  readonly questions: Map<number, { readonly replyTo: ReplyTo<object>; readonly kind: number }>;
+  readonly questions: SmallMap<
+    number,
+    { readonly replyTo: ReplyTo<object>; readonly kind: number }
+  >;
   readonly deliveries: Map<string, Delivered>;
   /** The deliveries from the remote actor, by receiver. */
   readonly said: Map<number, PassingOn>;
@@ -328,7 +332,7 @@ export const standInOf = (
 ): StandIn => {
   const life: Life = {
     ...{ me, way, mailbox: undefined },
-    ...{ questions: new Map(), deliveries: new Map(), said },
+    ...{ questions: new SmallMap(), deliveries: new Map(), said },
   };
   const core = {
     init: () => null,
