@@ -262,7 +262,7 @@ const SHARED_BYTES = 1 << 16;
 const SMALL_BYTES = 1 << 10;
 
 /**
- * `where` names the message and field in errors. Set `brief` for a short-lived result: a small value is then written into the buffer
+ * `where` names the message and field in errors. Set `brief` for a short-lived result: a small value then stays in the buffer
  * pool, because allocating takes longer than encoding.
  */
 export const encodeNested = (
@@ -274,7 +274,7 @@ export const encodeNested = (
   const codec = cached(field);
   try {
     const size = codec.size(value as never);
-    if (!brief || size > SMALL_BYTES) {
+    if (size > SMALL_BYTES) {
       const bytes = new Uint8Array(size);
       codec.write(value as never, new DataView(bytes.buffer), bytes, 0);
       return bytes;
@@ -287,11 +287,24 @@ export const encodeNested = (
     const start = taken;
     taken += size;
     codec.write(value as never, shared, sharedBytes, start);
-    return sharedBytes.subarray(start, start + size);
+    return brief
+      ? sharedBytes.subarray(start, start + size)
+      : sharedBytes.slice(start, start + size);
   } catch (error) {
     throw new RangeError(`message ${where}: ${(error as Error).message}`, { cause: error });
   }
 };
 
-export const decodeNested = (field: Field<unknown>, bytes: Uint8Array): unknown =>
-  cached(field).read(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), bytes, 0)[0];
+/** A small value is read from a copy in here, because making a DataView of it takes longer than decoding it. */
+const scratch = new Uint8Array(SMALL_BYTES);
+const scratchView = new DataView(scratch.buffer);
+
+export const decodeNested = (field: Field<unknown>, bytes: Uint8Array): unknown => {
+  const { read } = cached(field);
+  const { length } = bytes;
+  if (length > SMALL_BYTES)
+    return read(new DataView(bytes.buffer, bytes.byteOffset, length), bytes, 0)[0];
+  // The copy ends where the memory ends, so a value that is cut off cannot read on into an earlier one.
+  scratch.set(bytes, SMALL_BYTES - length);
+  return read(scratchView, scratch, SMALL_BYTES - length)[0];
+};

@@ -14,7 +14,7 @@ export const framedIn = (memory: Buffer, frame: Uint8Array): Buffer => {
   if (size > memory.length) return framed(frame);
   memory.writeUInt32BE(frame.length);
   memory.set(frame, LENGTH_BYTES);
-  return memory.subarray(0, size);
+  return size === memory.length ? memory : memory.subarray(0, size);
 };
 
 /**

@@ -59,13 +59,16 @@ export const GUEST = { named: 0, noMore: 1 } as const;
 /** What (2 bytes), kind (2), to, from, n (8), leftMs (8), trace (24), length of the body. */
 const HEAD_BYTES = 56;
 
+/** Making a DataView takes longer than encoding an item, so memory that is reused keeps its view. */
+const viewOf = oncePer((bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset));
+
 /** Encodes the items after `head` bytes that are reserved for the caller's header. Uses `memory` if it is large enough. */
 export const itemsTo = (all: readonly Item[], head = 0, memory?: Uint8Array): Uint8Array => {
   let size = head + 4;
   for (const { body } of all) size += HEAD_BYTES + body.length;
   const isRoom = memory !== undefined && size <= memory.length;
   const bytes = isRoom ? memory.subarray(0, size) : new Uint8Array(size);
-  const view = new DataView(bytes.buffer, bytes.byteOffset);
+  const view = viewOf(isRoom ? memory : bytes);
   view.setUint32(head, all.length);
   let at = head + 4;
   for (const { what, to, from, kind, n, leftMs, trace, body } of all) {
