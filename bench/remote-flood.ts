@@ -60,7 +60,10 @@ const served = async (home: System, pace: Pace): Promise<Figures> => {
 };
 
 type Beside = 'nobody' | 'flood' | 'load';
-/** Processors that this node and the others have taken in the last round. */
+/**
+ * Processors that this node and the others have taken in the last round of paced questions. Questions in a row would not show what
+ * the flood takes: they keep two cores nearly busy with it or without it.
+ */
 const takes = { nobody: 0, flood: 0, load: 0 };
 
 const program = (file: string, ...args: readonly (string | number)[]): ChildProcess =>
@@ -94,7 +97,7 @@ const measure = async (beside: Beside, pace: Pace): Promise<Figures> => {
     const figures = await served(home, pace);
     const seconds = (performance.now() - beganMs) / 1000;
     const processors = (burnt(everybody) - before.burnt) / seconds;
-    takes[beside] = processors;
+    if (pace === 'paced') takes[beside] = processors;
     return { ...figures, processors, rate: (taken() - before.taken) / seconds };
   } finally {
     await Promise.all(others.map(ended));
@@ -133,6 +136,7 @@ const run = async ({ rounds }: Options): Promise<Measured[]> => {
     figure({ ...what('arriving from the other node'), unit: 'msg/s' }, all.of('flood paced')),
     ...PACES.flatMap((pace) => [
       asked(pace, 'p50', 'load', { gate: 0.8 }),
+      asked(pace, 'mean', 'load'),
       asked(pace, 'p99', 'load'),
       asked(pace, 'p50', 'nobody'),
       asked(pace, 'p99', 'nobody'),

@@ -1,5 +1,5 @@
 /**
- * Claim: messages of 64 bytes and questions between actors of two processes of one machine, through the whole API, against Erlang
+ * Claim: messages and questions of 64 bytes between actors of two processes of one machine, through the whole API, against Erlang
  * distribution and NATS. Erlang's processes run on the threads that read its sockets, as actors beside the network do. With threads
  * of their own, four threads take turns on this machine.
  *
@@ -24,6 +24,7 @@ import { compared, figure, type Measured } from './kit/rows.ts';
 const TOLD = 1 << 20;
 const WARM = TOLD / 4;
 const ASKS = 1 << 16;
+const OPEN = 1000;
 
 const nodeIn = async (dataDir: string, name: string) => {
   mkdirSync(path.join(dataDir, name));
@@ -62,10 +63,9 @@ const told = (name: string, perStep: number, thread: Given['thread']): Party => 
 });
 
 /** As all others do, it warms up with a quarter of what is measured then. */
-const asked = (name: string, thread: Given['thread']): Party => ({
+const asked = (name: string, thread: Given['thread'], open = 1, asks = ASKS): Party => ({
   name,
-  measure: () =>
-    ours({ sender: 'asker', thread, config: { asks: ASKS, warm: ASKS / 4, pauseMs: 0 } }),
+  measure: () => ours({ sender: 'caller', thread, config: { asks, warm: asks / 4, open } }),
 });
 
 const others = (name: 'Erlang' | 'NATS', between: Between): readonly Party[] => [
@@ -88,7 +88,9 @@ const run = async ({ rounds, note }: Options): Promise<Measured[]> => {
     ...tellers,
     asked('asked', 'own'),
     asked('asked beside the network', '.nodes'),
-    { name: 'echo', measure: () => echoed(ASKS) },
+    asked('asked at once', 'own', OPEN, ASKS * 4),
+    { name: 'echo', measure: () => echoed(ASKS, 'direct') },
+    { name: 'relayed echo', measure: () => echoed(ASKS, 'relayed') },
     ...names.flatMap((name) => others(name, found[name]!)),
   ];
   try {
@@ -114,8 +116,14 @@ const run = async ({ rounds, note }: Options): Promise<Measured[]> => {
     const costs = [...tellers.map(({ name }) => name), ...names].map((name) =>
       figure(what(`processor time a message, ${name}`, 'us'), all.of(name, 'us')),
     );
-    const least = figure(what('echo by a socket of Node, p50', 'us'), all.of('echo', 'p50'));
-    return [...rates, ...answers, least, ...costs];
+    return [
+      ...rates,
+      ...answers,
+      figure(what(`questions answered, ${OPEN} open`, 'msg/s'), all.of('asked at once')),
+      figure(what('echo by a socket of Node, p50', 'us'), all.of('echo', 'p50')),
+      figure(what('the same through four threads, p50', 'us'), all.of('relayed echo', 'p50')),
+      ...costs,
+    ];
   } finally {
     await Promise.all(names.map((name) => found[name]!.close()));
   }

@@ -1,5 +1,5 @@
 %% Two nodes of Erlang. `sink` receives; the other one tells it messages of 64 bytes, at most 4,096 under way, or asks it
-%% one question after the other. Prints `timed` when it has warmed up, and then the figures.
+%% one question of that size after the other. Prints `timed` when it has warmed up, and then the figures.
 -module(distributed).
 -export([sink/0, tell/1, ask/1]).
 
@@ -14,7 +14,8 @@ served(N) ->
     receive
         {tick, _, _} -> served(N + 1);
         {credit, From, K} -> From ! {credit, K}, served(N);
-        {call, From, Ref} -> From ! {Ref, self()}, served(N)
+        {find, From} -> From ! {found, self()}, served(N);
+        {call, From, Ref, Data} -> From ! {Ref, Data}, served(N)
     end.
 
 tell([Sink, Count]) ->
@@ -49,11 +50,11 @@ ask([Sink, Count]) ->
 
 %% A process identifier is cheaper to send to than a name.
 found(Sink) ->
-    {sink, list_to_atom(Sink)} ! {call, self(), found},
+    {sink, list_to_atom(Sink)} ! {find, self()},
     receive {found, To} -> To end.
 
 call(To) ->
     Ref = make_ref(),
     Began = erlang:monotonic_time(nanosecond),
-    To ! {call, self(), Ref},
+    To ! {call, self(), Ref, <<7:512>>},
     receive {Ref, _} -> erlang:monotonic_time(nanosecond) - Began end.
