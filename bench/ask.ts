@@ -1,14 +1,16 @@
 /**
  * Claim: how long a question and its answer take: parked (both threads asleep before it) against postMessage, and hot
- * (one right after the other).
+ * (one right after the other). Also how long the program's own `system.ask` takes.
  *
  *   node runtime bench ask [--rounds n] [-o json]
  */
+import { testSystem } from '#test/kit/actors/system.ts';
 import { postedAsk } from './baselines/posted.ts';
+import { sink } from './fixtures/protocol.ts';
 import { benchActor, measured } from './kit/lane-system.ts';
 import { benchMain, type Options } from './kit/main.ts';
-import { interleave } from './kit/rounds.ts';
-import { compared, figure, type Measured } from './kit/rows.ts';
+import { type Figures, interleave } from './kit/rounds.ts';
+import { compared, figure, type Measured, quantile } from './kit/rows.ts';
 
 /** The code is compiled before it is timed, that of resting, too, as in a system that runs for longer than this. */
 const PARKED = { asks: 400, warm: 30_000, rests: 400, pauseMs: 2 };
@@ -21,9 +23,26 @@ const posted = (given: typeof PARKED, warm: number, asks = given.asks) => ({
   ...{ warm, asks },
 });
 const POSTED_WARM = 5_000;
+const PROGRAM_ASKS = 10_000;
 
 const asked = (config: object) => () =>
   measured([benchActor('sink', 'sink'), benchActor('asker', 'asker', config)], 'asker');
+
+const programAsked = async (): Promise<Figures> => {
+  const system = await testSystem([benchActor('sink', 'sink')]);
+  try {
+    const us = new Float64Array(PROGRAM_ASKS);
+    for (let k = -POSTED_WARM; k < us.length; k++) {
+      const askedMs = performance.now();
+      const answer = await system.ask(sink, { kind: 'call', n: 0 }, Number.POSITIVE_INFINITY);
+      if (!answer.ok) throw new Error(`the sink: ${answer.error}`);
+      if (k >= 0) us[k] = (performance.now() - askedMs) * 1000;
+    }
+    return { p50: quantile(us.sort(), 0.5) };
+  } finally {
+    await system.end();
+  }
+};
 
 const run = async ({ rounds }: Options): Promise<Measured[]> => {
   const all = await interleave(
@@ -34,6 +53,7 @@ const run = async ({ rounds }: Options): Promise<Measured[]> => {
       { name: 'posted long', measure: () => postedAsk(posted(LONG, POSTED_WARM)) },
       { name: 'hot', measure: asked(HOT) },
       { name: 'posted hot', measure: () => postedAsk(posted(HOT, POSTED_WARM, 10_000)) },
+      { name: 'program', measure: programAsked },
     ],
     rounds,
   );
@@ -54,6 +74,11 @@ const run = async ({ rounds }: Options): Promise<Measured[]> => {
     figure(what('hot, p99'), all.of('hot', 'p99'), { gate: 20, stretch: 5 }),
     against('p50'),
     against('p99'),
+    compared(
+      what('system.ask, p50, against postMessage'),
+      all.of('program', 'p50'),
+      all.of('posted hot', 'p50'),
+    ),
   ];
 };
 

@@ -29,6 +29,8 @@ const WORKED = 1;
  * to notify.
  */
 const DOZE = 2;
+/** Offset of the word that is 1 if a port of the thread may have an unread message. */
+const POSTED = 3;
 
 export type Wakers = {
   runnable(): number;
@@ -51,9 +53,11 @@ export type Wakers = {
   wait(thread: number): ReturnType<typeof Atomics.waitAsync>;
   /**
    * Blocks this thread until it is woken. `arm` must have been called. Returns false after
-   * `spanMs`; the thread then still counts as asleep.
+   * `spanMs`, or sooner because of `posted`; the thread then still counts as asleep.
    */
   doze(thread: number, spanMs: number): boolean;
+  /** A message has been posted to a port of the thread. That ends its doze or prevents the next, so that its event loop gets a turn. */
+  posted(thread: number): void;
   /**
    * Wakes a thread unconditionally. The supervisor calls this after a crash, because a thread may have died between changing a word
    * and notifying its waiter.
@@ -116,9 +120,14 @@ export const openWakers = (memory: SharedArrayBuffer): Wakers => {
     doze: (thread, spanMs) => {
       const at = place(thread);
       Atomics.store(words, at + DOZE, 0);
+      if (Atomics.exchange(words, at + POSTED, 0) === 1) return false;
       if (Atomics.compareExchange(words, at, PARKED, DOZING) !== PARKED) return true;
       Atomics.wait(words, at + DOZE, 0, spanMs);
       return Atomics.compareExchange(words, at, DOZING, PARKED) !== DOZING;
+    },
+    posted: (thread) => {
+      Atomics.store(words, place(thread) + POSTED, 1);
+      notify(thread, DOZING);
     },
     rouse: (thread) => {
       disarm(thread);

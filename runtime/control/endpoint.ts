@@ -4,7 +4,8 @@ import type { Endpoint } from 'comlink';
 
 type Listener = (event: { readonly data: unknown }) => void;
 
-export const endpoint = (port: MessagePort): Endpoint => {
+/** `posted` is called after each message that is sent. */
+export const endpoint = (port: MessagePort, posted?: () => void): Endpoint => {
   const listeners = new Map<unknown, (data: unknown) => void>();
   // comlink keeps an endpoint for as long as its proxy lives, and its listener holds the unanswered calls. Their callers hold the
   // proxy, so a thread that ended during a call would keep them, their messages and the whole system in memory for ever.
@@ -13,7 +14,10 @@ export const endpoint = (port: MessagePort): Endpoint => {
     listeners.clear();
   });
   return {
-    postMessage: (message, transfer) => port.postMessage(message, (transfer ?? []) as never),
+    postMessage: (message, transfer) => {
+      port.postMessage(message, (transfer ?? []) as never);
+      posted?.();
+    },
     addEventListener: (_type, listener) => {
       const call = 'handleEvent' in listener ? listener.handleEvent.bind(listener) : listener;
       const relay = (data: unknown): void => (call as Listener)({ data });

@@ -51,6 +51,8 @@ const copyOf = (field: Field<unknown>, value: unknown): unknown => {
 
 export class ProgramQuestions {
   readonly queues: ProgramQueues;
+  /** True while a reply to the program waits for this thread's microtasks. The thread must not block before they have run. */
+  isReplying = false;
   private readonly open = new Map<number, Open>();
   private next = 1;
 
@@ -66,6 +68,7 @@ export class ProgramQuestions {
     return new Promise((done) => {
       const begun = (reader?: ActorContext): void => {
         if (reader !== undefined) reader.hand.toldUpTo = n;
+        this.replying();
         done();
       };
       this.queues.push(actor, { message, trace: undefined, cause: CAUSE.message, begun });
@@ -88,6 +91,7 @@ export class ProgramQuestions {
     const declared = actor.self.declaration[protocol.kinds[kind]!]!;
     const fields = isQuestion(declared) ? declared.answer : {};
     asked.answer = { value: fieldsIn(fields, value), step: out.span1 };
+    this.replying();
     queueMicrotask(() => this.finish(ask, ok(asked.answer!.value)));
     return true;
   }
@@ -136,6 +140,16 @@ export class ProgramQuestions {
   finish(ask: number, outcome: ProgramOutcome): void {
     const asked = this.open.get(ask);
     this.open.delete(ask);
+    this.replying();
     asked?.end(outcome);
+  }
+
+  /** A reply passes through several microtasks, between which the thread may take steps. All have run by the next immediate. */
+  private replying(): void {
+    if (this.isReplying) return;
+    this.isReplying = true;
+    setImmediate(() => {
+      this.isReplying = false;
+    });
   }
 }

@@ -11,6 +11,7 @@ import {
   seize,
   waitedForProcessorMs,
 } from '#native/custody.ts';
+import { openWakers } from '#native/lanes/wakers.ts';
 import type { LogFields } from '../actor.ts';
 import { madeBundle } from '../bundle/folder.js';
 import { inSources } from '../bundle/stacks.ts';
@@ -238,8 +239,10 @@ export const spawnThread = (
 ): Thread => {
   resetCustody(setup.custody, setup.thread);
   sendSetup(worker, setup);
-  expose(main, endpoint(calls));
-  const remote = wrap<ThreadControl>(endpoint(control));
+  const wakers = openWakers(setup.wakers);
+  const posted = (): void => wakers.posted(setup.thread);
+  expose(main, endpoint(calls, posted));
+  const remote = wrap<ThreadControl>(endpoint(control, posted));
   let alive = true;
   let why: ThreadExit['why'] = 'own';
   let failure: Omit<ThreadExit, 'why'> = { error: '', stack: '', reason: 'crash' };

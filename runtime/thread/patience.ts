@@ -20,7 +20,7 @@ const LUCK_MIN = -4;
 const BUSY_MS = 2;
 /** How many times a spinning thread checks the lanes between two readings of the clock. */
 const SPIN_LOOKS = 24;
-/** The longest doze, and therefore the longest that a doze delays a call from the main thread. */
+/** The longest doze. A call from the main thread ends it sooner. */
 const DOZE_MS = 5;
 
 /** After this many failures in a row, only one attempt in 256 is made. */

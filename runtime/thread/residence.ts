@@ -101,7 +101,7 @@ export class Residence implements ThreadControl {
       ending: (mailbox) => void this.end(mailbox),
       waking: (mailbox) => void this.passivations.get(mailbox)?.wake(),
       pause: () => sight.pause(),
-      mayBlock: () => this.turns.size === 0,
+      mayBlock: () => this.turns.size === 0 && !this.host.program.isReplying,
     });
   }
 

@@ -82,3 +82,19 @@ test('who is woken while about to doze does not doze', () => {
   }
   expect(outcome).toBe('not-equal');
 });
+
+test('a message on its port ends the doze of a thread, and prevents the next one only', () => {
+  const wakers = openWakers(new SharedArrayBuffer(wakersBytes(1)));
+  wakers.join();
+  wakers.arm(0);
+  const real = Atomics.wait;
+  const outcomes: unknown[] = [];
+  using _ = vi.spyOn(Atomics, 'wait').mockImplementation((...given: unknown[]) => {
+    if (outcomes.length === 0) wakers.posted(0);
+    outcomes.push(Reflect.apply(real, Atomics, given));
+    return 'ok';
+  });
+  for (let k = 0; k < 3; k++) expect(wakers.doze(0, 1)).toBe(false);
+  expect(outcomes).toEqual(['not-equal', 'timed-out']);
+  expect(wakers.runnable()).toBe(0);
+});
