@@ -93,7 +93,7 @@ export class Asking {
   }
 
   giveUp(key: string): void {
-    this.queue.take((entry) => entry.key === key);
+    this.queue.giveUp(key);
     const result = this.unseen.get(key);
     if (result !== undefined) {
       result.withdrawn = true;
@@ -147,7 +147,10 @@ export class Asking {
   /** Called when actors have started or ended. Questions to an incarnation that has ended fail, unless it answered them first. */
   lives(changed: (target: number, incarnation: number) => boolean): void {
     const isOver = (entry: OpenAsk): boolean => changed(entry.route.target, entry.incarnation);
-    for (const entry of this.queue.take(isOver)) this.failed(entry, 'target-restarted');
+    // The oldest question for a receiver is the first to be over, so the others need no look until then.
+    if (this.queue.length > 0 && this.queue.heads().some(isOver)) {
+      for (const entry of this.queue.take(isOver)) this.failed(entry, 'target-restarted');
+    }
     if (this.asks.open > 0) this.last.add(this.asks.filter(isOver));
     this.failUnanswered();
   }

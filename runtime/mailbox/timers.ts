@@ -9,6 +9,8 @@ import type { Ticket } from './own-messages.ts';
 
 /** Deadlines are checked at most this often. */
 const COARSE_MS = 5;
+/** Searching more timers than this for the next one takes longer than a thread gains by knowing it. */
+const SEARCHED_MAX = 256;
 
 /** A timer's entry, which exists until its message is handled. */
 type Entry = Ticket & {
@@ -41,7 +43,7 @@ export class Timers {
    */
   dueWithin(spanMs: number): boolean {
     const nowMs = monotonicMs();
-    if (this.soonestMs < nowMs) {
+    if (this.soonestMs < nowMs && this.running.size <= SEARCHED_MAX) {
       this.soonestMs = Number.POSITIVE_INFINITY;
       for (const { dueMs } of this.running) if (dueMs < this.soonestMs) this.soonestMs = dueMs;
     }

@@ -1,6 +1,7 @@
 /**
  * Queues questions in the asker while the return lane has no room for their answers. They are sent in order as earlier questions are
- * answered. The queue for each receiver is limited to the depth of that receiver's mailbox.
+ * answered. The queue for each receiver is limited to the depth of that receiver's mailbox. It is a linked list, because any one of
+ * tens of thousands may be given up.
  */
 import type { OpenAsk } from './asks.ts';
 import type { Message } from './message.ts';
@@ -11,10 +12,20 @@ const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 
 export type WaitingQuestion = { readonly entry: OpenAsk; readonly message: Message };
 
+type Link = WaitingQuestion & {
+  readonly bytes: number;
+  previous: Link | undefined;
+  next: Link | undefined;
+};
+type List = { first: Link | undefined; last: Link | undefined; length: number };
+
 export class WaitingQuestions {
   length = 0;
   private bytes = 0;
-  private readonly byReceiver = new Map<number, WaitingQuestion[]>();
+  /** None of these lists is empty. */
+  private readonly byReceiver = new Map<number, List>();
+  /** A key has several questions if several members of a pool were asked. */
+  private readonly byKey = new Map<string, readonly Link[]>();
 
   /** True if questions are queued for this receiver, in which case new ones must queue behind them. */
   includes(receiver: number): boolean {
@@ -22,13 +33,22 @@ export class WaitingQuestions {
   }
 
   /** Returns false when too many wait already. */
-  add(question: WaitingQuestion): boolean {
-    const { target, lane } = question.entry.route;
-    const queue = this.byReceiver.get(target) ?? [];
-    const bytes = bytesOf(question.message);
-    if (queue.length >= lane!.depthMax || this.bytes + bytes > WAITING_BYTES_MAX) return false;
-    queue.push(question);
-    this.byReceiver.set(target, queue);
+  add({ entry, message }: WaitingQuestion): boolean {
+    const { route, key } = entry;
+    const list = this.byReceiver.get(route.target) ?? {
+      first: undefined,
+      last: undefined,
+      length: 0,
+    };
+    const bytes = bytesOf(message);
+    if (list.length >= route.lane!.depthMax || this.bytes + bytes > WAITING_BYTES_MAX) return false;
+    const link: Link = { entry, message, bytes, previous: list.last, next: undefined };
+    if (list.last === undefined) list.first = link;
+    else list.last.next = link;
+    list.last = link;
+    list.length++;
+    this.byReceiver.set(route.target, list);
+    if (key !== undefined) this.byKey.set(key, [...(this.byKey.get(key) ?? []), link]);
     this.bytes += bytes;
     this.length++;
     return true;
@@ -36,48 +56,57 @@ export class WaitingQuestions {
 
   /** Hands out the questions for each receiver in order, until `send` returns false. */
   flush(send: (question: WaitingQuestion) => boolean): void {
-    for (const [receiver, queue] of this.byReceiver) {
-      const left = queue.findIndex((question) => !send(question));
-      this.drop(receiver, queue.splice(0, left < 0 ? queue.length : left), queue);
+    for (const list of this.byReceiver.values()) {
+      while (list.first !== undefined && send(list.first)) this.remove(list.first);
     }
+  }
+
+  giveUp(key: string): void {
+    if (this.length > 0) for (const link of this.byKey.get(key) ?? []) this.remove(link);
   }
 
   /** Removes and returns all questions that match. */
   take(which: (entry: OpenAsk) => boolean): readonly OpenAsk[] {
-    if (this.length === 0) return [];
-    const taken: WaitingQuestion[] = [];
-    for (const [receiver, queue] of this.byReceiver) {
-      const own = queue.filter(({ entry }) => which(entry));
-      if (own.length === 0) continue;
-      const rest = queue.filter(({ entry }) => !which(entry));
-      this.byReceiver.set(receiver, rest);
-      this.drop(receiver, own, rest);
-      taken.push(...own);
-    }
+    const taken: Link[] = [];
+    this.each((link) => which(link.entry) && taken.push(link));
+    for (const link of taken) this.remove(link);
     return taken.map(({ entry }) => entry);
   }
 
   /** The first question for each receiver. */
   *heads(): Generator<OpenAsk> {
-    for (const [first] of this.byReceiver.values()) yield first!.entry;
+    for (const { first } of this.byReceiver.values()) yield first!.entry;
   }
 
   /** The earliest deadline, or Infinity when no question waits. */
   nextDueMs(): number {
     let dueMs = Number.POSITIVE_INFINITY;
-    for (const queue of this.byReceiver.values()) {
-      for (const { entry } of queue) if (entry.dueMs < dueMs) dueMs = entry.dueMs;
-    }
+    this.each(({ entry }) => {
+      if (entry.dueMs < dueMs) dueMs = entry.dueMs;
+    });
     return dueMs;
   }
 
-  private drop(
-    receiver: number,
-    gone: readonly WaitingQuestion[],
-    rest: readonly WaitingQuestion[],
-  ): void {
-    for (const { message } of gone) this.bytes -= bytesOf(message);
-    this.length -= gone.length;
-    if (rest.length === 0) this.byReceiver.delete(receiver);
+  private each(visit: (link: Link) => void): void {
+    for (const { first } of this.byReceiver.values()) {
+      for (let link = first; link !== undefined; link = link.next) visit(link);
+    }
+  }
+
+  private remove(link: Link): void {
+    const { entry, bytes, previous, next } = link;
+    const { route, key } = entry;
+    const list = this.byReceiver.get(route.target)!;
+    if (previous === undefined) list.first = next;
+    else previous.next = next;
+    if (next === undefined) list.last = previous;
+    else next.previous = previous;
+    if (--list.length === 0) this.byReceiver.delete(route.target);
+    this.bytes -= bytes;
+    this.length--;
+    if (key === undefined) return;
+    const others = this.byKey.get(key)!.filter((other) => other !== link);
+    if (others.length === 0) this.byKey.delete(key);
+    else this.byKey.set(key, others);
   }
 }

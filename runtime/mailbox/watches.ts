@@ -27,7 +27,7 @@ type Watch = Ticket & {
 };
 
 export class Watches {
-  private items: Watch[] = [];
+  private readonly items = new Set<Watch>();
   /** For each actor the newest incarnation whose end has been reported here. */
   private readonly told = new Map<number, number>();
   private readonly lives: Lives;
@@ -40,7 +40,7 @@ export class Watches {
 
   /** Watches whose messages have not been handled. */
   get pending(): number {
-    return this.items.length;
+    return this.items.size;
   }
 
   /** Adds a watch. On a pool of any size, it fires when all members have stopped permanently. With no targets, it fires at once. */
@@ -53,9 +53,9 @@ export class Watches {
       obituary,
       withdrawn: false,
       fired: false,
-      begun: () => this.drop(watch),
+      begun: () => this.items.delete(watch),
     };
-    this.items.push(watch);
+    this.items.add(watch);
     this.look(watch);
   }
 
@@ -64,7 +64,7 @@ export class Watches {
     for (const watch of this.items) {
       if (!sameActors(watch.targets, targets)) continue;
       watch.withdrawn = true;
-      this.drop(watch);
+      this.items.delete(watch);
     }
   }
 
@@ -75,7 +75,7 @@ export class Watches {
 
   clear(): void {
     for (const watch of this.items) watch.withdrawn = true;
-    this.items = [];
+    this.items.clear();
   }
 
   /**
@@ -114,10 +114,6 @@ export class Watches {
     // No reason is known if the actor has never run, or if a later incarnation has ended since.
     if (last < this.lives.first(targets[0]!) || last > incarnation) return { incarnation };
     return { incarnation: last, reason: this.lives.endedBy(targets[0]!) };
-  }
-
-  private drop(watch: Watch): void {
-    this.items = this.items.filter((other) => other !== watch);
   }
 }
 

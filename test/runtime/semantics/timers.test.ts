@@ -120,3 +120,14 @@ test('a cancelled timer may still count until its time is over, and not longer',
   timers.cancel('late');
   timers.clear();
 });
+
+test('thousands of timers are not searched each time that one has fired', async () => {
+  const timers = new Timers(() => {});
+  const keys = Array.from({ length: 2000 }, (_, k) => `${k}`);
+  for (const key of keys) timers.after(2 * HOUR_MS, key, () => {});
+  await new Promise((fired) => timers.after(0, undefined, fired));
+  expect(timers.dueWithin(HOUR_MS)).toBe(true);
+  for (const key of keys.slice(10)) timers.cancel(key);
+  expect(timers.dueWithin(HOUR_MS)).toBe(false);
+  timers.clear();
+});
