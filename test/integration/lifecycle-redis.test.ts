@@ -231,14 +231,17 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
   });
 
   test('a refill writes nothing that is older than the retention', async () => {
-    const { put, said } = await feedbackOf({ ...settings(), retainMs: 86_400_000 });
+    const { put, said, gauges } = await feedbackOf({ ...settings(), retainMs: 86_400_000 });
     const written = () => said.filter((line) => line.includes('is written to Redis'));
     await expect.poll(written).toHaveLength(1);
     const published = { state: 'PUBLISHED', atMs: BEGAN_MS - 90_000_000, cause: 'test' } as const;
     const late = anomaly('late', 'COMMITTED');
     late.transitions.unshift(published);
+    delete gauges.redis_due;
     put({ ...anomaly('old', 'PUBLISHED'), transitions: [published] }, late);
     await expect.poll(() => server.send('HLEN', 'anomaly:hourly:COMMITTED')).toBe(1);
+    // A batch that the kill cuts short would be written again, with the old anomaly in it.
+    await expect.poll(() => gauges.redis_due).toBe(0);
     await server.kill();
     await server.up();
     await expect.poll(written).toHaveLength(2);
