@@ -20,7 +20,10 @@ export const endpoint = (port: MessagePort, posted?: () => void): Endpoint => {
     },
     addEventListener: (_type, listener) => {
       const call = 'handleEvent' in listener ? listener.handleEvent.bind(listener) : listener;
-      const relay = (data: unknown): void => (call as Listener)({ data });
+      const relay = (data: unknown): void => {
+        // Arrays are not comlink's (thread/program-port.ts).
+        if (!Array.isArray(data)) (call as Listener)({ data });
+      };
       listeners.set(listener, relay);
       port.on('message', relay);
     },

@@ -41,7 +41,8 @@ const fieldsIn = (fields: Fields, object: object): object => {
 };
 
 const copyOf = (field: Field<unknown>, value: unknown): unknown => {
-  if (Object(value) !== value) return value;
+  // A symbol cannot be cloned. That must fail this step, and not the message that carries other answers too.
+  if (Object(value) !== value && typeof value !== 'symbol') return value;
   const { code, item, fields } = field;
   if (code === 'optional') return copyOf(item!, value);
   if (code === 'struct') return fieldsIn(fields!, value as object);

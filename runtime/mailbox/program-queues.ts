@@ -3,8 +3,9 @@
  * incarnations. Only the first message is placed in the actor's own queue, and it is withdrawn when the actor ends or must not
  * receive more messages.
  */
-import { addressesIn, type Declaration, fieldsOf } from '#native/lanes/fields.ts';
+import { addressesIn, type Declaration, type Declared, fieldsOf } from '#native/lanes/fields.ts';
 import { decodeNested, encodeNested } from '#native/lanes/nested.ts';
+import { oncePer } from '#proto/once-per.ts';
 import type { DeadReason } from '../events.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { Message } from './message.ts';
@@ -31,14 +32,18 @@ type Line = {
  * An actor can send only to addresses whose declarations it knows, but addresses that arrive over the port are clones. They are
  * therefore encoded and decoded again, as if the message had come through a lane.
  */
-const withOwnAddresses = (declaration: Declaration, { kind, ...given }: Message): Message => {
-  const fields: { [name: string]: unknown } = { ...given };
-  for (const [name, field] of Object.entries(fieldsOf(declaration[kind]!))) {
-    if (addressesIn(field).length === 0) continue;
+const withOwnAddresses = (declaration: Declaration, message: Message): Message => {
+  const { kind } = message;
+  const fields: Message & { [name: string]: unknown } = { ...message };
+  for (const [name, field] of addressFieldsOf(declaration[kind]!)) {
     fields[name] = decodeNested(field, encodeNested(kind, field, fields[name]));
   }
-  return { ...fields, kind };
+  return fields;
 };
+
+const addressFieldsOf = oncePer((declared: Declared) =>
+  Object.entries(fieldsOf(declared)).filter(([, field]) => addressesIn(field).length > 0),
+);
 
 export class ProgramQueues {
   private readonly lines = new Map<number, Line>();

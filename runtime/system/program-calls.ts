@@ -72,7 +72,7 @@ const openCalls = () => {
       open.add(one);
       counts[actor] = (counts[actor] ?? 0) + 1;
       looking ??= setInterval(look, LOOK_MS);
-      thread.control.ask(actor, message, deadlineMs).then(end, () => {
+      thread.program.ask(actor, message, deadlineMs).then(end, () => {
         end(err('target-restarted'));
       });
     });
@@ -158,7 +158,7 @@ export const programCalls = (
         tells.update(member); // Earlier tells must reach a new thread first.
         return call(thread, member.place.index, fields, Number(deadlineMs));
       });
-      const outcome = await firstOf(asked);
+      const outcome = await (asked.length === 1 ? asked[0]! : firstOf(asked));
       if (!outcome.ok) return outcome;
       // biome-ignore lint/suspicious/noExplicitAny: the layout is that of the answer's own type
       return { ok: true, value: copy!.answer(to, message.kind, outcome.value) as any };

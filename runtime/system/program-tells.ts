@@ -100,7 +100,7 @@ export class ProgramTells {
   private send(member: Member, { thread }: Backlog, { n, message }: Told): void {
     const update = (): void => this.update(member);
     // If the thread ends first, the message is resent to its replacement.
-    void thread?.control.tell(member.place.index, message, n).then(update, update);
+    void thread?.program.tell(member.place.index, message, n).then(update, update);
   }
 
   private backlogOf(member: Member): Backlog {

@@ -7,8 +7,6 @@ import type { ChildOptions } from '../child-options.ts';
 import type { Keeping } from '../durable/keeping.ts';
 import type { Crash, DeadLetter, LogLine } from '../events.ts';
 import type { Dump } from '../flight/report.ts';
-import type { Message } from '../mailbox/message.ts';
-import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import type { StartFailure } from '../outcomes.ts';
 import type { Nodes, OnFull } from '../spec.ts';
 import type { SightMemory } from '../trace/sight.ts';
@@ -208,10 +206,6 @@ export type ThreadControl = {
   /** OTP's sys verbs, between two steps. Throw for an actor that does not run here. */
   inspect(actor: number): Inspection;
   suspend(actor: number, suspended: boolean): void;
-  /** A question of the program for an actor. Resolves to the answer. */
-  ask(actor: number, message: Message, deadlineMs: number): Promise<ProgramOutcome>;
-  /** Passes on the program's `n`th tell. Resolves when its step has begun. */
-  tell(actor: number, message: Message, n: number): Promise<void>;
 };
 
 /** The methods of `T` as another thread calls them. Comlink's own type is not used, because it needs the DOM types. */

@@ -22,6 +22,7 @@ import { heapLimits } from '../thread/heaps.ts';
 import { crashReason } from '../thread/host.ts';
 import { withDeadline } from '../thread/port.ts';
 import { onPosts } from '../thread/posts.ts';
+import { callProgramPort, type ProgramPort } from '../thread/program-port.ts';
 import { asError, errorTexts, thrownText } from './as-error.ts';
 import type { MainControl, Remote, ThreadControl, ThreadEvent, ThreadSetup } from './thread.ts';
 import { firstStack } from './whereabouts.ts';
@@ -54,6 +55,7 @@ export type ThreadExit = {
 export type Thread = {
   readonly index: number;
   readonly control: Remote<ThreadControl>;
+  readonly program: ProgramPort;
   readonly alive: () => boolean;
   /** The `error` of its exit, once it has ended. */
   readonly cause: () => string;
@@ -253,6 +255,7 @@ export const spawnThread = (
   const thread: Thread = {
     index: setup.thread,
     control: remote,
+    program: callProgramPort(control, posted),
     alive: () => alive,
     cause: () => failure.error,
     native: isNative,

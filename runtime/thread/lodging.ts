@@ -4,13 +4,14 @@
  */
 import { flushCompileCache } from 'node:module';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
-import { expose, wrap } from 'comlink';
+import { type Endpoint, expose, wrap } from 'comlink';
 import { endpoint } from '../control/endpoint.ts';
 import type { MainControl, ThreadSetup } from '../system/thread.ts';
 import type { Boot } from '../system/threads.ts';
 import { loadAll, preload, sendingsOfAll } from './loading.ts';
 import { outputFlusher } from './output.ts';
 import { marked } from './posts.ts';
+import { serveProgramPort } from './program-port.ts';
 import { keepCollecting } from './quiet-garbage.ts';
 import { Residence } from './residence.ts';
 
@@ -51,12 +52,11 @@ parentPort!.once('message', (setup: ThreadSetup) => {
     exit: () => process.exit(1),
   });
   const calls = endpoint(control);
-  expose(thread, {
-    ...calls,
-    postMessage: (answer, transfer) => {
-      flushOutput();
-      calls.postMessage(answer, transfer);
-    },
-  });
+  const postMessage: Endpoint['postMessage'] = (answer, transfer) => {
+    flushOutput();
+    calls.postMessage(answer, transfer);
+  };
+  expose(thread, { ...calls, postMessage });
+  serveProgramPort(control, thread, postMessage);
   setTimeout(flushCompileCache, LOADED_MS).unref();
 });
