@@ -274,7 +274,8 @@ export const encodeNested = (
   const codec = cached(field);
   try {
     const size = codec.size(value as never);
-    if (size > SMALL_BYTES) {
+    // A value of a wrong type may have no proper size, which must not become a position in the pool.
+    if (size > SMALL_BYTES || size >>> 0 !== size) {
       const bytes = new Uint8Array(size);
       codec.write(value as never, new DataView(bytes.buffer), bytes, 0);
       return bytes;

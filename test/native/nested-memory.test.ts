@@ -24,3 +24,9 @@ test('a value that is cut off is not completed from the one that was read before
     expect(() => decodeNested(field, whole.subarray(0, length))).toThrow(RangeError);
   }
 });
+
+test('a blob without a length is refused, and does not spoil later values', () => {
+  const wrong = { ...filled(5, 1), data: new ArrayBuffer(5) };
+  expect(() => encodeNested('test', field, wrong)).toThrow(RangeError);
+  expect(decodeNested(field, encodeNested('test', field, filled(5, 2)))).toEqual(filled(5, 2));
+});
