@@ -44,7 +44,7 @@ export class Cancellations {
     const alike = this.byNumber.get(to.ask);
     if (alike === undefined) this.byNumber.set(to.ask, [item]);
     else alike.push(item);
-    if (!this.waits(to)) this.report(item);
+    if (!this.isAwaited(to, Number.NEGATIVE_INFINITY)) this.report(item);
   }
 
   /** The question has been answered, so its cancellation is not reported any more. */
@@ -63,9 +63,7 @@ export class Cancellations {
    */
   check(nowMs: number): void {
     if (this.pending === 0) return;
-    const over = this.all().filter(
-      ({ to, fired }) => !fired && (dueMsOf(to) <= nowMs || !this.waits(to)),
-    );
+    const over = this.all().filter(({ to, fired }) => !fired && !this.isAwaited(to, nowMs));
     for (const item of over.sort((a, b) => a.place - b.place)) this.report(item);
   }
 
@@ -80,6 +78,10 @@ export class Cancellations {
     for (const item of this.all()) item.withdrawn = true;
     this.byNumber = new SmallMap();
     this.pending = 0;
+  }
+
+  private isAwaited(to: ReplyTo<unknown>, nowMs: number): boolean {
+    return dueMsOf(to) > nowMs && this.waits(to);
   }
 
   private all(): readonly Item[] {

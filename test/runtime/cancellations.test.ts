@@ -53,3 +53,13 @@ test('exactly the unanswered questions are cancelled, in their order, even if th
   });
   fc.assert(property, { seed: 1 });
 });
+
+test('a deadline that is no number is over at once, and hides no other', () => {
+  const fired: string[] = [];
+  const cancellations = new Cancellations(
+    () => true,
+    ({ kind }) => fired.push(kind),
+  );
+  for (const dueMs of [Number.NaN, 8]) cancellations.add({ dueMs } as never, { kind: `${dueMs}` });
+  expect([fired, cancellations.nextDueMs()]).toEqual([['NaN'], 8]);
+});
