@@ -23,7 +23,16 @@ import { Roster } from './roster.ts';
 import { NOW, type Stage } from './stage.ts';
 import { plainItem, type StandIn, standInOf, type Way } from './stand-in.ts';
 import { Travellers } from './travellers.ts';
-import { costOf, FIRST_GUEST, ITEMS_MAX, type Item, itemsFrom, itemsTo, jsonOf } from './wire.ts';
+import {
+  costOf,
+  FIRST_GUEST,
+  ITEMS_MAX,
+  type Item,
+  itemsFrom,
+  itemsTo,
+  jsonOf,
+  viewOf,
+} from './wire.ts';
 
 /** The outbox is flushed as a frame once its bodies reach this size. */
 const FRAME_BYTES = 1 << 18;
@@ -66,7 +75,6 @@ export class Line implements Way, Outbox {
   readonly travellers: Travellers;
   private readonly leave = (): void => this.flush();
   private readonly frame = new Uint8Array(KEPT_BYTES);
-  private readonly frameView = new DataView(this.frame.buffer);
   private next = 1;
   /** Frames of this session, written and read. */
   private written = 0;
@@ -380,8 +388,7 @@ export class Line implements Way, Outbox {
     const frame = itemsTo(this.outbox, HEADER_BYTES, this.frame);
     this.empty();
     frame[0] = ITEMS;
-    const isKept = frame.length <= KEPT_BYTES;
-    const view = isKept ? this.frameView : new DataView(frame.buffer, frame.byteOffset);
+    const view = viewOf(frame.length <= KEPT_BYTES ? this.frame : frame);
     view.setUint32(1, this.theirs);
     view.setUint32(5, this.written++);
     this.write(frame);

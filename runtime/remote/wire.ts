@@ -60,7 +60,7 @@ export const GUEST = { named: 0, noMore: 1 } as const;
 const HEAD_BYTES = 56;
 
 /** Making a DataView takes longer than encoding an item, so memory that is reused keeps its view. */
-const viewOf = oncePer((bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset));
+export const viewOf = oncePer((bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset));
 
 /** Encodes the items after `head` bytes that are reserved for the caller's header. Uses `memory` if it is large enough. */
 export const itemsTo = (all: readonly Item[], head = 0, memory?: Uint8Array): Uint8Array => {
