@@ -203,8 +203,18 @@ export class FlightRecorder {
     return { known: false, why };
   }
 
+  /** The state from which steps are replayed. It must share nothing with the config, which the next incarnation is already using. */
+  private origin(): Before {
+    if (this.copy !== undefined) return { known: true, state: this.copy.state };
+    const config = cloneState(this.config, LIMITS);
+    if (!config.ok) return { known: false, why: `its config cannot be copied: ${config.why}` };
+    return { known: true, state: this.actor.core.init(config.value) };
+  }
+
   private remake(since: number): Before {
-    const state = this.copy?.state ?? this.actor.core.init(this.config);
+    const origin = this.origin();
+    if (!origin.known) return origin;
+    const { state } = origin;
     const fx = recorder();
     const untilMs = this.now() + REMAKE_MS;
     const kept = this.kept();

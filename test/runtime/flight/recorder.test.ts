@@ -164,3 +164,23 @@ test.each([0, 1])('a getter that throws does not crash a state that began with %
   for (let k = 0; k < 6; k++) flight.keep(add(k), state);
   expect(flight.before()).toEqual({ known: false, why: 'it cannot be copied: a getter throws' });
 });
+
+/** Takes two steps that count in the list which `listOf` finds in the config, and computes the state before a third. */
+const countedIn = <C>(given: C, listOf: (given: C) => number[] | Int32Array) => {
+  const core = { init: listOf, step: (list: number[] | Int32Array) => void list[0]!++ };
+  const flight = new FlightRecorder({ ...fragile, core } as Actor, given, 16, free);
+  const state = listOf(given);
+  for (const n of [1, 2, 3]) {
+    flight.keep(add(n), state);
+    if (n < 3) core.step(state);
+  }
+  return { isKnown: flight.before().known, count: state[0] };
+};
+
+test('steps are not repeated on what a state has taken from its config', () => {
+  const counters = () => new Int32Array(new SharedArrayBuffer(4));
+  const untouched = { isKnown: false, count: 2 };
+  expect(countedIn({ list: [0] }, ({ list }) => list).count).toBe(2);
+  expect(countedIn([counters().buffer], ([memory]) => new Int32Array(memory!))).toEqual(untouched);
+  expect(countedIn(new Map([[1, counters()]]), (map) => map.get(1)!).count).toBe(2);
+});
