@@ -32,7 +32,8 @@ test('a file that fails beside others runs again alone; one that passes then is 
   const { code, stdout } = await launch(NODE, [path.join(FIXTURES, 'run.ts')], { env }).done;
   const name = 'test/kit/test-run/fixtures';
   expect(code).toBe(1);
-  expect(stdout).toContain(`Failed:\n  ${name}/wrong.fixture.ts > never holds\n`);
+  expect(stdout).toContain(`Failed:\n  ${name}/wrong.fixture.ts > never holds: expected 2 to be 3`);
+  expect(stdout).toContain('unlucky.fixture.ts\n  Beside others: its process ended before');
   expect(stdout).toMatch(/^Processor time: \d+ s, of it:\n +\d+\.\d s {2}test.*fixture\.ts$/m);
   expect(stdout.trimEnd().split('\n').slice(-3)).toEqual([
     `passed alone: ${name}/unlucky.fixture.ts`,

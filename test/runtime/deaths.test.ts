@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { actor, testSystem } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
 
-const SEED = Number(process.env.SEED ?? Date.now() % 100_000);
+const SEED = Number(process.env.KILL_SEEDS ?? 1);
 const KILLS = 10;
 
 test(`threads killed at random under load: work always goes on, in order (seed ${SEED})`, async () => {

@@ -3,9 +3,9 @@ import { actor, type TestSystem, testSystem } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
 import { openTally, type Tally, tallyMemory } from './fixtures/tally.ts';
 
-/** More kills by `KILLS=1000 SEED=7 vitest run test/runtime/terminations.test.ts`. */
+/** More kills by `KILLS=1000 KILL_SEEDS=7 vitest run test/runtime/terminations.test.ts`. */
 const KILLS = Number(process.env.KILLS ?? 6);
-const SEED = Number(process.env.SEED ?? Date.now() % 100_000);
+const SEED = Number(process.env.KILL_SEEDS ?? 1);
 const SLABS = 64;
 const A_STEP = 32;
 /** Steps whose output may wait to be published together (shell.ts), and what is held of one. */

@@ -8,6 +8,8 @@ export type TestOutcome = {
   readonly name: string;
   /** `unreached`: it would have run, but a hook failed or the process ended before. */
   readonly state: 'passed' | 'failed' | 'skipped' | 'unreached';
+  /** The first line of the error with which it failed. */
+  readonly error?: string;
 };
 
 export type FileOutcome = {
@@ -26,10 +28,10 @@ export type RunReport = {
   readonly isByName: boolean;
 };
 
-/** Names of what went wrong in a file: its errors, then its failed tests. */
+/** What went wrong in a file: its errors, then its failed tests with theirs. */
 export const failuresOf = ({ tests, errors }: FileOutcome): readonly string[] => [
   ...errors,
-  ...tests.filter(({ state }) => state === 'failed').map(({ name }) => name),
+  ...tests.filter(({ state }) => state === 'failed').map(({ name, error }) => `${name}: ${error}`),
 ];
 
 export const hasFailed = (one: FileOutcome): boolean => failuresOf(one).length > 0;

@@ -24,7 +24,9 @@ const isLeftOut = (test: TestCase): boolean => {
 };
 
 const outcomeOf = (test: TestCase): TestOutcome => {
-  const { state } = test.result();
+  const { state, errors } = test.result();
+  if (state === 'failed')
+    return { name: test.fullName, state, error: firstLine(errors[0]?.message) };
   const isUnreached = state === 'pending' || (state === 'skipped' && isLeftOut(test));
   return { name: test.fullName, state: isUnreached ? 'unreached' : state };
 };

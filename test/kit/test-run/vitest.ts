@@ -7,7 +7,7 @@ import path from 'node:path';
 import { ROOT } from '../node/processes.ts';
 import { compiledFolder } from './compiled.ts';
 import { COSTS_FILE, type Cost, costsIn } from './processor-time.ts';
-import { hasFailed, provesAll, REPORT_FILE, type RunReport } from './report.ts';
+import { failuresOf, hasFailed, provesAll, REPORT_FILE, type RunReport } from './report.ts';
 
 const REPORTER = path.join(ROOT, 'test/kit/test-run/reporter.ts');
 
@@ -84,6 +84,7 @@ export const runTests = async (
     const files = new Map(first.files.map((one) => [one.file, one]));
     for (const before of isWorthIt ? failed : []) {
       console.log(`\nAgain, alone: ${path.relative(ROOT, before.file)}`);
+      for (const failure of failuresOf(before)) console.log(`  Beside others: ${failure}`);
       const again = await runOnce(folder, [...always, before.file]);
       const now = again.files.find(({ file }) => file === before.file);
       if (now === undefined || again.errors.length > 0 || !provesAll(before, now)) continue;

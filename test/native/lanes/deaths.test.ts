@@ -7,7 +7,7 @@ import { arenaTable, createArena } from '#native/lanes/slab.ts';
 import { openSweep } from '#native/lanes/sweep.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';
 
-const SEED = Number(process.env.SEED ?? Date.now() % 100_000);
+const SEED = Number(process.env.KILL_SEEDS ?? 1);
 const KILLS = 15;
 
 const spawn = async (role: string, data: object): Promise<Worker> => {

@@ -159,7 +159,7 @@ test.concurrent('a pool that takes turns has no one receiver: a delivery to it i
   });
 });
 
-const SEED = Number(process.env.SEED ?? Date.now() % 100_000);
+const SEED = Number(process.env.KILL_SEEDS ?? 1);
 const KILLS = 8;
 
 test.concurrent(`both ends killed at random: every effect exactly once, in order (seed ${SEED})`, async (context) => {

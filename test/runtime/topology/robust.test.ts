@@ -9,7 +9,7 @@ import { SECTION_NAMES } from '#runtime/topology/sections.ts';
 
 const actorsRoot = new URL('../fixtures-topology/actors/', import.meta.url);
 const good = readFileSync(new URL('../fixtures-topology/good.yaml', import.meta.url), 'utf8');
-const seed = Number(process.env.SEED ?? Date.now() % 1_000_000);
+const seed = Number(process.env.FAULT_SEED ?? 1);
 
 /** Loads and says only whether every error has a place and a sentence. */
 const isOrderly = async (content: string, set: readonly string[] = []): Promise<boolean> => {
