@@ -20,7 +20,6 @@ const config = z.strictObject({ file: z.string() });
 const core: Core<{ file: string }, { file: string }, MessagesTo<typeof receiver>> = {
   init: ({ file }) => ({ file }),
   step: ({ file }, { n, from, text, delivery: letter }, fx) => {
-    if (text === 'poison') throw new Error('cannot be handled');
     appendFileSync(file, `${from} ${n} ${text.length}\n`);
     fx.confirm(letter);
   },
