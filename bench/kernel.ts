@@ -12,6 +12,7 @@ const NAMES = [
   'event',
   'ask',
   'ring',
+  'crowd',
   'restart',
   'flood',
   'remote-flood',
