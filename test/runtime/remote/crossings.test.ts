@@ -119,7 +119,7 @@ test('a node that has run out of slabs keeps to its credit, and loses nothing', 
   suspend('amy');
   await flood('bob', 'amy', 12, 60_000);
   await run('bob', () => {});
-  await ask('ben', 'ann'); // The question travels behind the notes.
+  await until(() => nodeOf('amy').isBlocked('bob'));
   suspend('bob');
   // The stand-in of bob waits for a slab, so it moves all of these out of its lane.
   await flood('ann', 'bob', 1_000, 3_000);
@@ -140,7 +140,7 @@ test('an actor whose credit one sender has used up still gets the answers of oth
   suspend('ben');
   await flood('ann', 'ben', 20, 3_000);
   await ask('ann', 'amy');
-  await ask('amy', 'bob');
+  await until(() => nodeOf('ben').isBlocked('ann'));
   await flood('ann', 'bob', 1, 2 << 20);
   await ask('ann', 'amy');
   expect(await ask('bob', 'amy')).toBe('ok');

@@ -157,6 +157,9 @@ export const startNode = async (
         message,
         1,
       ),
+    /** Whether the actor or stand-in has a message that waits for room or for a slab. */
+    isBlocked: (path: string): boolean =>
+      thread.ping(0).suspended.some(({ actor }) => places[actor]!.path === path),
     suspend: thread.suspend.bind(thread),
     /** The next crash is mended at once on its thread, or waits for a decision. */
     grant: (may: boolean): void => {
