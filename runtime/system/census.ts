@@ -3,12 +3,20 @@
  * Shared memory is reserved for the largest number, and takes physical memory only when it is used.
  */
 import { unixMs } from '#native/clock.ts';
-import { oncePer } from '#proto/once-per.ts';
 import { metricsBytes } from '../metrics/metrics.ts';
 import type { StartFailure } from '../outcomes.ts';
 import { SPEAKING } from '../remote/spread.ts';
 import type { ChildSpec, SupervisorSpec } from '../spec.ts';
-import { type ActorPlace, actorsOf, hostOf, joinPath, placesOf, threadHint } from './directory.ts';
+import {
+  type ActorPlace,
+  actorsOf,
+  type Found,
+  hostOf,
+  joinPath,
+  placesOf,
+  resolve,
+  threadHint,
+} from './directory.ts';
 import type { Member } from './member.ts';
 import { groupAt, withChild, withoutChild } from './supervision-tree.ts';
 
@@ -44,9 +52,6 @@ const memberOf = ({ spec }: Entry, place: ActorPlace): Member => ({
   starts: 0,
 });
 
-/** The list of members is replaced at each change, and paths are looked up for every log line and fact. */
-const pathsOf = oncePer((members: readonly Member[]) => new Set(members.map((m) => m.place.path)));
-
 export class Census {
   root: SupervisorSpec;
   /** In start order. */
@@ -56,6 +61,9 @@ export class Census {
   readonly actorsMax: number;
   readonly threadsMax: number;
   private readonly byIndex: Member[];
+  private readonly byPath: Map<string, Member>;
+  /** The places of the actors that were started with the system. */
+  private readonly original: readonly ActorPlace[];
   private readonly freePlaces: number[] = [];
   private readonly freeThreads: number[] = [];
   /** Places that guests have, or have left and that are not free yet. */
@@ -72,6 +80,8 @@ export class Census {
     this.members = placesOf(root).map((place, k) => memberOf(entries[k]!, place));
     this.places = this.members.map((m) => m.place);
     this.byIndex = [...this.members];
+    this.byPath = new Map(this.members.map((m) => [m.place.path, m]));
+    this.original = [...this.places];
     this.threads = 1 + Math.max(-1, ...this.places.map((p) => p.thread));
     this.guestsMax = this.places.some(({ at }) => at !== undefined) ? GUESTS_MAX : 0;
     this.actorsMax = this.places.length + STARTED_MAX + this.guestsMax;
@@ -89,7 +99,14 @@ export class Census {
 
   /** Whether the tree has an actor at this path. */
   has(path: string): boolean {
-    return pathsOf(this.members).has(path);
+    return this.byPath.has(path);
+  }
+
+  /** Resolves an address of the program. The usual ones take no longer if many actors have been started. */
+  find(actor: string, branch?: string): Found {
+    if (!branch?.startsWith('.')) return resolve(this.original, '', actor, branch);
+    const place = this.byPath.get(branch.slice(1))?.place;
+    return resolve(place?.actor === actor ? [place] : this.places, '', actor, branch);
   }
 
   residents(thread: number): readonly Member[] {
@@ -154,8 +171,10 @@ export class Census {
   /** Marks the places as vacant, so that no address resolves to them. */
   vacate(members: readonly Member[]): void {
     const { places } = this;
-    for (const { place } of members)
+    for (const { place } of members) {
       places[place.index] = { ...places[place.index]!, vacant: true };
+      this.byPath.delete(place.path);
+    }
   }
 
   /** Frees places to which nothing refers any more. `running` holds the threads that have not ended. */
@@ -179,7 +198,7 @@ export class Census {
   private hostAt(home: string): Member | undefined {
     const inside = joinPath(home, home.slice(home.lastIndexOf('.') + 1));
     return (
-      this.members.find(({ place }) => place.path === home) ??
+      this.byPath.get(home) ??
       this.members.find(({ place }) => place.path === inside && place.origin === home) ??
       this.members.find(({ place }) => `.${home}` === SPEAKING && place.at !== undefined)
     );
@@ -207,6 +226,7 @@ export class Census {
     const one = memberOf(entry, { index, path, name, actor, thread, origin, ...standing });
     this.places[index] = one.place;
     this.byIndex[index] = one;
+    this.byPath.set(path, one);
     this.members = [...this.members, one];
   }
 }

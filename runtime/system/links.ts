@@ -10,6 +10,7 @@ import type { Register } from '#native/lanes/register.ts';
 import type { SlabArena } from '#native/lanes/slab.ts';
 import { openSweep, type Sweep } from '#native/lanes/sweep.ts';
 import type { Wakers } from '#native/lanes/wakers.ts';
+import { oncePer } from '#proto/once-per.ts';
 import type { Laid } from './laying.ts';
 import type { Link, Sending, ServiceTable } from './thread.ts';
 
@@ -26,6 +27,9 @@ const toldIn = ({ memory }: Link): number => {
   }
   return count;
 };
+
+/** The list is replaced at each change, and metrics need the lanes of every actor. */
+const byReceiver = oncePer((all: readonly Link[]) => Map.groupBy(all, ({ to }) => to));
 
 export class Links {
   all: readonly Link[] = [];
@@ -60,7 +64,7 @@ export class Links {
   }
 
   to(actor: number): readonly Link[] {
-    return this.all.filter((link) => link.to === actor);
+    return byReceiver(this.all).get(actor) ?? [];
   }
 
   /** Counts the tells that an ended actor has left unread in its lanes. */
@@ -98,7 +102,7 @@ export class Links {
       if (lane.written() !== lane.cursor()) this.hasDropped = true;
       giveUpMemory(link.memory);
     }
-    this.all = this.all.filter((link) => !isOver(link));
+    if (this.all.some(isOver)) this.all = this.all.filter((link) => !isOver(link));
     const registered = new Int32Array(this.services.memory);
     const offers = this.services.offers.map((offer, k) => {
       if (!actors.has(offer.actor)) return offer;

@@ -9,7 +9,7 @@ import { checkAddress, checkVerb, type Verb, verbsOf } from '../mailbox/misuse.t
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from '../mailbox/router.ts';
 import { wantedOf } from '../mailbox/starting.ts';
-import { type Found, indicesOf, resolve } from './directory.ts';
+import { type Found, indicesOf } from './directory.ts';
 import type { Member } from './member.ts';
 import type { Misfits } from './misfits.ts';
 import type { Population } from './population.ts';
@@ -139,7 +139,7 @@ export const programCalls = (
     copy ??= openLayoutCopy();
     const checked = copy.message(to, message);
     const { replyTo: _, ...fields } = checked as Message & { readonly replyTo?: unknown };
-    const found = resolve(population.census.places, '', to.name, to.branch);
+    const found = population.census.find(to.name, to.branch);
     const receivers = receiversOf(found, message, choosing);
     const fits = receivers.length > 0 && misfits.mayKnow(receivers[0]!, [message.kind]);
     if (!fits) misfits.checkFound(wantedOf(to), to.branch, found);
