@@ -6,6 +6,7 @@
  *   HEAD, TAKEN     written by the consumer in batches: words and messages that are free again
  *   CURSOR          written by the consumer before each step: where its next incarnation goes on
  *   TAIL, SENT      written by the producer: words and messages that the consumer may read
+ *   BELL            beside TAIL, written by the consumer: 1 + the doorbell to ring, or 0 while it polls
  *   STALLED         the producer is waiting for room, with a message or with an answer
  *   WRITTEN         written by the producer after each record: what its next incarnation has to publish
  */
@@ -17,6 +18,7 @@ export const TAKEN = 1;
 export const CURSOR = 32;
 export const TAIL = 64;
 export const SENT = 65;
+export const BELL = 66;
 export const STALLED = 96;
 export const WRITTEN = 128;
 const CONTROL_WORDS = 160;

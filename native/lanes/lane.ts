@@ -13,7 +13,7 @@ import type { SlabPool } from './slab.ts';
 import type { Wakers } from './wakers.ts';
 
 // V8 reloads an imported constant at each use, but inlines a local one.
-const { HEAD, TAKEN, CURSOR, TAIL, SENT, STALLED, WRITTEN } = laneMemory;
+const { HEAD, TAKEN, CURSOR, TAIL, SENT, BELL, STALLED, WRITTEN } = laneMemory;
 const { REPLY } = record;
 
 /** Values of STALLED while the producer is waiting. */
@@ -58,6 +58,10 @@ export class Lane {
   declare taken: number;
   /** A quarter of the lane has been read and not been released. */
   late = false;
+  /** The consumer does not poll this lane, so the producer rings a doorbell. */
+  hasBell = false;
+  /** The value of `head` when `useBellIfIdle` was called last. */
+  private idleAt = 0;
   /**
    * When an actor sends to itself: the sending end of this lane, so that messages can be published
    * as soon as they are wanted.
@@ -228,6 +232,8 @@ export class Lane {
   publish(): void {
     this.control[SENT] = this.sequence; // plain: becomes visible with the tail, at the latest
     Atomics.store(this.control, TAIL, this.tail);
+    const bell = Atomics.load(this.control, BELL);
+    if (bell !== 0) this.wakers.bells.ring(this.to, bell - 1);
   }
 
   /**
@@ -286,6 +292,7 @@ export class Lane {
 
   /** Called when a new consumer takes over: releases what its predecessor had read. */
   recover(): void {
+    this.removeBell();
     this.taken = this.lastSequence(this.released, this.head, this.taken);
     this.release();
   }
@@ -345,6 +352,23 @@ export class Lane {
     const waiting = (Atomics.load(this.control, SENT) - this.taken) | 0;
     if (used > this.capacity >> 1 || waiting > this.depthMax >> 1) return;
     if (Atomics.exchange(this.control, STALLED, 0) !== 0) this.wakers.wake(this.from);
+  }
+
+  /** If nothing has arrived since the last call, asks the producer to ring this bell from now on, and returns true. */
+  useBellIfIdle(bell: number): boolean {
+    const wasRead = this.head !== this.idleAt;
+    this.idleAt = this.head;
+    if (wasRead) return false;
+    // Each side writes its own word before it reads the other's, so at least one of them notices a message that is published now.
+    Atomics.store(this.control, BELL, bell + 1);
+    if (this.empty()) this.hasBell = true;
+    else this.removeBell();
+    return this.hasBell;
+  }
+
+  removeBell(): void {
+    this.hasBell = false;
+    Atomics.store(this.control, BELL, 0);
   }
 
   /** An answer is waiting for room here. */

@@ -9,6 +9,7 @@
  * sees at once that another one needs the core. Each thread also notes when it last had work: where
  * more threads than cores take turns, spinning would only keep the next one waiting.
  */
+import { type Doorbells, doorbellsIn } from './doorbells.ts';
 
 /**
  * Words from one thread to the next: 128 bytes, which are two cache lines, because processors fetch
@@ -31,8 +32,11 @@ const WORKED = 1;
 const DOZE = 2;
 /** Offset of the word that is 1 if a port of the thread may have an unread message. */
 const POSTED = 3;
+/** Offset of the thread's doorbells, which take the rest of its words. */
+const DOORBELLS = 15;
 
 export type Wakers = {
+  readonly bells: Doorbells;
   runnable(): number;
   /** This thread has work now. `atMs` is Unix time. */
   work(thread: number, atMs: number): void;
@@ -63,7 +67,7 @@ export type Wakers = {
    * and notifying its waiter.
    */
   rouse(thread: number): void;
-  /** The thread is dead and does not count as runnable any more. */
+  /** The thread is dead and does not count as runnable any more. All bells ring, because it may have died just before ringing one. */
   bury(thread: number): void;
 };
 
@@ -86,7 +90,9 @@ export const openWakers = (memory: SharedArrayBuffer): Wakers => {
     Atomics.store(words, at + DOZE, 1);
     Atomics.notify(words, at + DOZE);
   };
+  const bells = doorbellsIn(words, (thread) => place(thread) + DOORBELLS);
   return {
+    bells,
     runnable: () => Atomics.load(words, 0),
     work: (thread, atMs) => {
       words[place(thread) + WORKED] = atMs | 0;
@@ -135,6 +141,7 @@ export const openWakers = (memory: SharedArrayBuffer): Wakers => {
       notify(thread, DOZING);
     },
     bury: (thread) => {
+      for (let other = 0; other < words[THREADS]!; other++) bells.ringAll(other);
       if (Atomics.exchange(words, place(thread), AWAKE) === AWAKE) Atomics.sub(words, 0, 1);
     },
   };

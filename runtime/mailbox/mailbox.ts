@@ -61,6 +61,8 @@ export class Mailbox implements ActorContext {
   declare flight: FlightRecorder;
   declare readonly routes: Routes;
   declare readonly inputs: Lane[];
+  /** The inputs that each pass looks at. It is the same array until the thread has many (poll-set.ts). */
+  declare polled: Lane[];
   declare readonly metrics: MetricsWriter;
   declare readonly account: Account;
   declare readonly hand: Hand;
@@ -85,6 +87,8 @@ export class Mailbox implements ActorContext {
   /** The input that the next pass begins with, so that all inputs get their turn. */
   nextInput = 0;
   closed = false;
+  /** The epoch of the register in which `catchUp` was called last. */
+  private epoch = -1;
   /** Only an actor that may passivate keeps track of the answers that it owes. */
   owed: Owed | undefined;
   /**
@@ -122,6 +126,7 @@ export class Mailbox implements ActorContext {
     this.path = who.path;
     this.routes = who.routes;
     this.inputs = who.inputs;
+    this.polled = who.inputs;
     this.metrics = who.metrics;
     this.account = new Account(who.metrics);
     this.hand = who.hand;
@@ -250,6 +255,19 @@ export class Mailbox implements ActorContext {
       this.host.sight.phase(this, kind, part);
     } else part();
     this.steps.end();
+  }
+
+  /** Whether the start or end of another actor can give this one a message. */
+  get isWatching(): boolean {
+    const { asking, watches, services, cancellations } = this;
+    return asking.open + watches.pending + services.pending + cancellations.pending > 0;
+  }
+
+  /** Calls `lives` once for each epoch of the register. */
+  catchUp(epoch: number): void {
+    if (epoch === this.epoch) return;
+    this.epoch = epoch;
+    this.lives();
   }
 
   /** Actors have started or ended: everything that depends on who is alive is checked again. */

@@ -49,6 +49,8 @@ export class OwnMessages {
 
   /** How many messages go before those in the lanes. */
   ahead = 0;
+  /** Set while the thread does not poll this actor. Messages are moved or put back only while it does. */
+  onPush: (() => void) | undefined;
 
   get length(): number {
     return this.ahead + this.rest.length;
@@ -56,11 +58,13 @@ export class OwnMessages {
 
   push(item: Own): void {
     this.rest.push(item);
+    this.onPush?.();
   }
 
   pushControl(item: Own): void {
     this.ahead++;
     this.control.push(item);
+    this.onPush?.();
   }
 
   /** Queues a message that was moved out of a lane. It is older than what is in the lane now. */

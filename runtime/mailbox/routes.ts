@@ -89,6 +89,8 @@ const MISSES_MAX = 1024;
 export class Routes {
   private readonly byName = new Map<string, Route>();
   private readonly byBranch = new Map<string, Map<string, Route>>();
+  /** The routes of both maps. A list is much quicker to go through, which each start and end of an actor requires. */
+  private known: Route[] = [];
   private readonly answerRooms = new Map<number, AnswerRoom>();
   private misses = 0;
   /** Caches the last two routes. Most steps send to at most two addresses, so this saves a lookup. */
@@ -169,11 +171,15 @@ export class Routes {
 
   /** Called when actors have started or ended. */
   refresh(): void {
-    for (const route of this.all()) {
-      if (route.target < 0) continue;
-      route.incarnation = this.register.incarnation(route.target);
-      route.gone = this.register.life(route.target) === 'gone';
+    for (const route of this.known) {
+      if (route.target >= 0) this.update(route);
+      else for (const member of route.pool?.members ?? []) this.update(member);
     }
+  }
+
+  private update(route: Route): void {
+    route.incarnation = this.register.incarnation(route.target);
+    route.gone = this.register.life(route.target) === 'gone';
   }
 
   /** Called when actors are added or removed at run time. Evicts routes to missing or removed actors, so they are resolved again. */
@@ -183,17 +189,18 @@ export class Routes {
     this.misses = 0;
     this.lastAddress = NOBODY;
     this.olderAddress = NOBODY;
-    const isOver = (route: Route): boolean => {
-      const { target, pool } = route;
-      if (pool !== undefined) return pool.members.some(isOver);
-      return target < 0 || this.places[target]!.vacant === true;
-    };
+    const { isOver } = this;
+    if (!this.known.some(isOver)) return;
+    this.known = this.known.filter((route) => !isOver(route));
     for (const routes of [this.byName, ...this.byBranch.values()]) {
       for (const [name, route] of routes) if (isOver(route)) routes.delete(name);
     }
     for (const [branch, routes] of this.byBranch)
       if (routes.size === 0) this.byBranch.delete(branch);
   }
+
+  private readonly isOver = ({ target, pool }: Route): boolean =>
+    pool?.members.some(this.isOver) ?? (target < 0 || this.places[target]!.vacant === true);
 
   /** Forgets these actors, so that other actors can reuse their indices. */
   part(actors: readonly number[]): void {
@@ -210,13 +217,6 @@ export class Routes {
     return (this.lanes.get(asker) ?? (isThere ? this.lay(asker, undefined) : undefined))?.lane;
   }
 
-  private *all(): Generator<Route> {
-    for (const route of this.byName.values()) yield* withMembers(route);
-    for (const routes of this.byBranch.values()) {
-      for (const route of routes.values()) yield* withMembers(route);
-    }
-  }
-
   private add(address: Address, routes: Map<string, Route>, key: string): Route {
     const found = resolve(this.places, this.path, address.name, address.branch);
     const route =
@@ -225,6 +225,7 @@ export class Routes {
         : this.routeTo(found.found === 'one' ? found.index : -1, address);
     if (route.target < 0 && route.pool === undefined) this.misses++;
     routes.set(key, route);
+    this.known.push(route);
     return route;
   }
 
@@ -277,9 +278,4 @@ export class Routes {
     );
     return { ...this.routeTo(-1, address), gone: false, pool };
   }
-}
-
-function* withMembers(route: Route): Generator<Route> {
-  yield route;
-  if (route.pool !== undefined) yield* route.pool.members;
 }

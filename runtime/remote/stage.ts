@@ -233,7 +233,7 @@ export class Stage {
     machine.register.open(actor);
     mailbox.adapter = { commands: {} }; // The thread must not block, because it reads from the network.
     mailboxes.set(actor, mailbox);
-    shell.add(mailbox);
+    shell.add(mailbox, true); // It is pinned, because its line pauses its lanes and gives it work between passes.
     this.ground.host.program.queues.attach(mailbox);
     machine.register.begin(actor);
     this.stir();

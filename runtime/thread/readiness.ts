@@ -14,6 +14,6 @@ export const isReady = (mailbox: Mailbox, pool: SlabPool): boolean => {
   if (mailbox.suspended) return false;
   if (mailbox.asking.waiting > 0 && mailbox.asking.wants()) return true;
   if (mailbox.local.length > 0) return true;
-  for (const lane of mailbox.inputs) if (!lane.empty()) return true;
+  for (const lane of mailbox.polled) if (!lane.empty()) return true;
   return false;
 };

@@ -74,7 +74,7 @@ export class Residence implements ThreadControl {
   private readonly wiring: Wiring;
   private readonly reportUnhandled: (mailbox: Mailbox) => void;
   /** Later calls await this, because a new thread receives `load`, `connect` and `open` together. */
-  private loading: Promise<unknown> | undefined;
+  private loading: Promise<readonly Sending[]> | undefined;
 
   constructor(setup: ThreadSetup, outside: Outside) {
     this.setup = setup;
@@ -106,9 +106,8 @@ export class Residence implements ThreadControl {
   }
 
   load(): Promise<readonly Sending[]> {
-    const loading = this.loadAll(this.setup.residents);
-    this.loading = loading;
-    return loading;
+    this.loading = this.loadAll(this.setup.residents);
+    return this.loading;
   }
 
   protocols(actors: readonly number[]): ReturnType<ThreadControl['protocols']> {
@@ -134,7 +133,9 @@ export class Residence implements ThreadControl {
   }
 
   attach(link: Link): void {
-    this.wiring.attach(link, this.mailboxes.get(link.to));
+    const mailbox = this.mailboxes.get(link.to);
+    this.wiring.attach(link, mailbox);
+    if (mailbox !== undefined) this.shell.pollSet.rewire(mailbox);
     this.shell.soon();
   }
 
@@ -146,7 +147,9 @@ export class Residence implements ThreadControl {
       this.loaded.delete(actor);
       this.host.program.queues.forget(actor);
     }
-    return this.wiring.part(actors, this.mailboxes.values());
+    const hasParted = this.wiring.part(actors, this.mailboxes.values());
+    this.shell.pollSet.part(actors);
+    return hasParted;
   }
 
   async spread(declarations: readonly (readonly [number, Declaration])[]): Promise<void> {
@@ -192,6 +195,7 @@ export class Residence implements ThreadControl {
     const mailbox = this.mailboxes.get(actor);
     if (mailbox === undefined) return 0;
     mailbox.relieved = true;
+    this.shell.pollSet.activate(mailbox);
     const discarded = mailbox.held.discard();
     this.shell.soon();
     return discarded;

@@ -14,6 +14,7 @@ import type { Account } from '../metrics/account.ts';
 import { onceNextTurn } from './next-turn.ts';
 import { Pace, TURN_MS } from './pace.ts';
 import { Patience, type PatienceOptions, type Waiting } from './patience.ts';
+import { PollSet } from './poll-set.ts';
 import { isReady } from './readiness.ts';
 
 /** The most messages that one drain handles before it yields to the event loop. It also yields after TURN_MS. */
@@ -30,11 +31,22 @@ export type Machine = {
   readonly pool: SlabPool;
 };
 
+type ShellListener = {
+  readonly ending: (mailbox: Mailbox) => void;
+  readonly crash: (mailbox: Mailbox, error: unknown) => void;
+  /** Called when a message has arrived for a passivated actor. */
+  readonly waking: (mailbox: Mailbox) => void;
+  /** Called when the thread resumes or has woken others, so that the next step does not directly follow the previous one. */
+  readonly pause: () => void;
+  /** Whether the thread has nothing in progress apart from its actors' steps. */
+  readonly mayBlock: () => boolean;
+};
+
 /** A stopping actor has ended only when the messages of its last step have been sent. */
 const hasEnded = ({ ending, held }: Mailbox): boolean => ending !== undefined && held.length === 0;
 
 export class Shell {
-  readonly mailboxes: Mailbox[] = [];
+  readonly pollSet: PollSet;
   /** The mailbox whose step runs, for the report of a crash. */
   inHand: Mailbox | undefined;
   stopped = false;
@@ -42,18 +54,13 @@ export class Shell {
   patience: Waiting;
   private readonly thread: number;
   private readonly machine: Machine;
-  private readonly onEnding: (mailbox: Mailbox) => void;
-  private readonly onCrash: (mailbox: Mailbox, error: unknown) => void;
-  private readonly onWaking: (mailbox: Mailbox) => void;
-  private readonly onPause: () => void;
-  private readonly mayBlock: () => boolean;
+  private readonly on: ShellListener;
   private readonly dirty: Publishable[] = [];
   private running = false;
   private queued = false;
   private readonly askForTurn = onceNextTurn(() => this.due());
   /** True while an asynchronous wait on the waker is pending. */
   private waiting = false;
-  private epoch = -1;
   private readonly pace = new Pace();
   private passMs = 0;
   /** The last reading of the clock, or 0 if that is stale. */
@@ -66,28 +73,12 @@ export class Shell {
   private unixAtMs = Number.NEGATIVE_INFINITY;
   private handled = 0;
 
-  constructor(
-    options: PatienceOptions,
-    machine: Machine,
-    on: {
-      readonly ending: (mailbox: Mailbox) => void;
-      readonly crash: (mailbox: Mailbox, error: unknown) => void;
-      /** Called when a message has arrived for a passivated actor. */
-      readonly waking: (mailbox: Mailbox) => void;
-      /** Called when the thread resumes or has woken others, so that the next step does not directly follow the previous one. */
-      readonly pause: () => void;
-      /** Whether the thread has nothing in progress apart from its actors' steps. */
-      readonly mayBlock: () => boolean;
-    },
-  ) {
+  constructor(options: PatienceOptions, machine: Machine, on: ShellListener) {
     this.thread = options.thread;
     this.machine = machine;
+    this.pollSet = new PollSet(options.thread, machine.wakers.bells);
     this.patience = new Patience(options, machine.wakers, () => this.idle());
-    this.onEnding = on.ending;
-    this.onCrash = on.crash;
-    this.onWaking = on.waking;
-    this.onPause = on.pause;
-    this.mayBlock = on.mayBlock;
+    this.on = on;
   }
 
   touch(what: Publishable): void {
@@ -107,14 +98,13 @@ export class Shell {
     this.askForTurn();
   }
 
-  add(mailbox: Mailbox): void {
-    this.mailboxes.push(mailbox);
+  add(mailbox: Mailbox, isPinned = false): void {
+    this.pollSet.add(mailbox, isPinned);
     this.soon();
   }
 
   remove(mailbox: Mailbox): void {
-    const at = this.mailboxes.indexOf(mailbox);
-    if (at >= 0) this.mailboxes.splice(at, 1);
+    this.pollSet.remove(mailbox);
     mailbox.account.settle();
   }
 
@@ -133,9 +123,10 @@ export class Shell {
   enter(mailbox: Mailbox, kind: string, part: () => void): void {
     mailbox.atMs = unixMs();
     this.inHand = mailbox;
+    if (this.pollSet.activate(mailbox)) mailbox.catchUp(this.pollSet.epoch);
     mailbox.run(kind, part);
     this.flush();
-    if (hasEnded(mailbox)) this.onEnding(mailbox);
+    if (hasEnded(mailbox)) this.on.ending(mailbox);
     this.soon();
   }
 
@@ -149,7 +140,7 @@ export class Shell {
       const fallen = this.inHand;
       if (fallen === undefined) throw error;
       this.inHand = undefined;
-      this.onCrash(fallen, error);
+      this.on.crash(fallen, error);
       this.running = false;
       this.soon(); // the other actors of the thread go on
       return;
@@ -180,7 +171,7 @@ export class Shell {
 
   private drain(): void {
     const { wakers } = this.machine;
-    const { thread, patience } = this;
+    const { thread, patience, pollSet } = this;
     let budget = BUDGET;
     const beganMs = performance.now();
     this.clockMs = beganMs;
@@ -192,15 +183,15 @@ export class Shell {
         if (budget > 0 && this.passMs - busySinceMs < TURN_MS) continue;
         return this.nextTurn();
       }
-      if (patience.spin(this.mailboxes, this.atMs)) continue;
+      if (patience.spin(pollSet.active, this.atMs)) continue;
       if (patience.polls?.(this.passMs)) return this.nextTurn();
-      for (const mailbox of this.mailboxes) mailbox.account.settle();
+      for (const mailbox of pollSet.active) mailbox.account.settle();
       wakers.arm(thread);
       if (!this.idle()) {
         wakers.disarm(thread);
         continue;
       }
-      if (this.mayBlock() && patience.doze(this.mailboxes)) {
+      if (this.on.mayBlock() && pollSet.mayBlock && patience.doze(pollSet.active)) {
         const nowMs = performance.now();
         if (nowMs - beganMs < TURN_MAX_MS) busySinceMs = nowMs;
         continue;
@@ -233,7 +224,7 @@ export class Shell {
       lane.publish();
       this.machine.wakers.wake(lane.to);
     }
-    if (dirty.length > 0) this.onPause();
+    if (dirty.length > 0) this.on.pause();
     while (dirty.length > 0) dirty.pop(); // Setting the length to 0 takes forty times as long.
     if (this.machine.pool.unsettled) this.machine.pool.settle();
   }
@@ -300,7 +291,7 @@ export class Shell {
 
   private drainMailbox(mailbox: Mailbox): number {
     if (mailbox.rest !== 'awake') {
-      if (mailbox.wakes()) this.onWaking(mailbox);
+      if (mailbox.wakes()) this.on.waking(mailbox);
       return 0;
     }
     if (mailbox.deliveries.pending > 0) mailbox.deliveries.pump();
@@ -312,7 +303,7 @@ export class Shell {
     }
     if (mailbox.suspended) return 0;
     if (mailbox.asking.waiting > 0) mailbox.asking.pump();
-    const { inputs, account } = mailbox;
+    const { polled: inputs, account } = mailbox;
     const first = mailbox.nextInput;
     let n = this.drainLocal(mailbox);
     let depth = 0;
@@ -343,9 +334,9 @@ export class Shell {
     return total;
   }
 
-  /** Makes one pass over all mailboxes, and returns the number of messages handled. */
+  /** Makes one pass over the active mailboxes, and returns the number of messages handled. */
   private pass(): number {
-    this.onPause();
+    this.on.pause();
     let nowMs = this.clockMs === 0 ? performance.now() : this.clockMs;
     this.pace.learn(this.handled, nowMs - this.passMs);
     this.passMs = nowMs;
@@ -354,15 +345,15 @@ export class Shell {
       this.atMs = unixMs();
       this.machine.wakers.work(this.thread, this.atMs);
     }
+    const { pollSet } = this;
     const epoch = this.machine.register.epoch();
-    const moved = epoch !== this.epoch;
-    this.epoch = epoch;
+    pollSet.beginPass(epoch);
     let total = 0;
-    for (let k = 0; k < this.mailboxes.length; k++) {
-      const mailbox = this.mailboxes[k]!;
+    for (let k = 0; k < pollSet.active.length; k++) {
+      const mailbox = pollSet.active[k]!;
       mailbox.atMs = this.atMs;
       this.inHand = mailbox;
-      if (moved) mailbox.lives();
+      mailbox.catchUp(epoch);
       const sinceMs = nowMs;
       this.lapped = 0;
       this.lappedMs = 0;
@@ -373,8 +364,9 @@ export class Shell {
         nowMs = performance.now();
         const othersMs = nowMs - sinceMs - this.lappedMs;
         if (n > this.lapped) mailbox.account.time(n - this.lapped, othersMs);
+        pollSet.answerBells();
       }
-      if (hasEnded(mailbox)) this.onEnding(mailbox);
+      if (hasEnded(mailbox)) this.on.ending(mailbox);
     }
     this.inHand = undefined;
     this.clockMs = total === 0 ? 0 : nowMs;
@@ -387,8 +379,8 @@ export class Shell {
   /** Whether the thread's actors have nothing that they could handle now. */
   idle(): boolean {
     const { register, pool } = this.machine;
-    if (register.epoch() !== this.epoch) return false;
-    for (const mailbox of this.mailboxes) if (isReady(mailbox, pool)) return false;
+    if (register.epoch() !== this.pollSet.epoch || this.pollSet.hasRung) return false;
+    for (const mailbox of this.pollSet.active) if (isReady(mailbox, pool)) return false;
     return true;
   }
 }

@@ -19,12 +19,14 @@ import type { Machine } from './shell.ts';
 const MAILBOX = { depth: 4096, onFull: 'backpressure' } as const;
 
 const partFrom = (mailbox: Mailbox, actors: readonly number[]): boolean => {
-  mailbox.lives(); // Watchers must first learn that these actors have ended.
+  if (mailbox.isWatching || mailbox.deliveries.pending > 0) mailbox.lives(); // Watchers must first learn that these actors have ended.
   if (!mailbox.receipts.part(actors)) return false;
   mailbox.routes.part(actors);
   mailbox.deliveries.part(actors);
   const inputs = lanesOf(mailbox.inputs);
-  inputs.splice(0, inputs.length, ...inputs.filter((lane) => !actors.includes(lane.index)));
+  for (let k = inputs.length - 1; k >= 0; k--) {
+    if (actors.includes(inputs[k]!.index)) inputs.splice(k, 1);
+  }
   return true;
 };
 

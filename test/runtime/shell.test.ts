@@ -42,7 +42,7 @@ const mailboxOf = (
   local = new Queue<number>(),
 ) =>
   ({
-    ...{ inputs: [], nextInput: 0, held: { length: 0, first: () => undefined }, local },
+    ...{ polled: [], nextInput: 0, held: { length: 0, first: () => undefined }, local },
     steps: {
       fromOwnQueue: (most: number) => inRow(most, () => local.length > 0, step),
       fromLane: (lane: Lane, most: number) =>
@@ -53,7 +53,7 @@ const mailboxOf = (
         ),
     },
     ...{
-      lives: () => {},
+      catchUp: () => {},
       rest: 'awake',
       deliveries: { pending: 0 },
       asking: { waiting: 0 },
@@ -183,7 +183,7 @@ test('what the first message of several leads to is visible before the second on
     ...{ peek: () => (handled < MESSAGES ? 0 : -1), empty: () => handled === MESSAGES },
   };
   const mailbox = mailboxOf(() => {}, {
-    inputs: [lane],
+    polled: [lane],
     handle: () => {
       handled++;
       shell.touch(out);
@@ -191,7 +191,7 @@ test('what the first message of several leads to is visible before the second on
     account: { ...UNCOUNTED, waiting: () => turns.push(handled) },
   });
   wakers.join();
-  shell.mailboxes.push(mailbox as unknown as Mailbox);
+  shell.pollSet.active.push(mailbox as unknown as Mailbox);
   while (handled < MESSAGES) {
     shell.run();
     Reflect.set(shell, 'queued', false); // the turn of the event loop that it asked for
@@ -216,7 +216,7 @@ test('of two senders whose lanes are full neither is served more than a turn ahe
   }));
   let begins = true;
   const mailbox = mailboxOf(() => {}, {
-    inputs: lanes,
+    polled: lanes,
     handle: ({ from }: { readonly from: number }) => {
       if (begins) first.push(from);
       begins = false;
@@ -231,7 +231,7 @@ test('of two senders whose lanes are full neither is served more than a turn ahe
     },
   });
   wakers.join();
-  shell.mailboxes.push(mailbox as unknown as Mailbox);
+  shell.pollSet.active.push(mailbox as unknown as Mailbox);
   while (handled[0]! + handled[1]! < 2 * MESSAGES) {
     shell.run();
     Reflect.set(shell, 'queued', false); // the turn of the event loop that it asked for
@@ -257,7 +257,7 @@ test('a thread spins after short gaps, and not for what follows a long one', asy
     account: UNCOUNTED,
   });
   wakers.join();
-  shell.mailboxes.push(mailbox as unknown as Mailbox);
+  shell.pollSet.active.push(mailbox as unknown as Mailbox);
   const handleOne = (): number => {
     const before = looks;
     mailbox.local.push(1);
@@ -281,7 +281,7 @@ const dozer = (dozing: () => boolean, may: { readonly block: boolean; readonly d
     account: UNCOUNTED,
     mayBlock: () => may.doze,
   });
-  shell.mailboxes.push(mailbox as unknown as Mailbox);
+  shell.pollSet.active.push(mailbox as unknown as Mailbox);
   return { shell, mailbox };
 };
 
