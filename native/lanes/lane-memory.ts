@@ -6,8 +6,8 @@
  *   HEAD, TAKEN     written by the consumer in batches: words and messages that are free again
  *   CURSOR          written by the consumer before each step: where its next incarnation goes on
  *   TAIL, SENT      written by the producer: words and messages that the consumer may read
- *   BELL            beside TAIL, written by the consumer: 1 + the doorbell to ring, or 0 while it polls
- *   STALLED         the producer is waiting for room, with a message or with an answer
+ *   STALLED, BELL   rarely written: the producer is waiting for room, with a message or with an answer;
+ *                   1 + the doorbell that the producer has to ring, or 0 while the consumer polls
  *   WRITTEN         written by the producer after each record: what its next incarnation has to publish
  */
 import { oncePer } from '#proto/once-per.ts';
@@ -18,8 +18,8 @@ export const TAKEN = 1;
 export const CURSOR = 32;
 export const TAIL = 64;
 export const SENT = 65;
-export const BELL = 66;
 export const STALLED = 96;
+export const BELL = 97;
 export const WRITTEN = 128;
 const CONTROL_WORDS = 160;
 
