@@ -3,11 +3,18 @@
  * at once.
  */
 import { monotonicMs } from '#native/clock.ts';
-import { comesBackAlone, forgetsAtMs } from '#supervisors/grant.ts';
+import { oncePer } from '#proto/once-per.ts';
+import { aloneIn, comesBackAlone, forgetsAtMs } from '#supervisors/grant.ts';
 import type { Leaf, Supervisor } from '#supervisors/tree.ts';
 import type { Judgement } from './judgement.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
+
+/**
+ * The pause between two checks of all grants, for each full hundred of actors. Without it, many crashes would keep the main thread busy.
+ * A missing grant only makes a restart slower, and the supervisor reverses a restart under an outdated one.
+ */
+const PAUSE_MS = 10;
 
 type Candidates = Map<string, { readonly group: Supervisor; readonly leaf: Leaf }>;
 
@@ -36,6 +43,7 @@ export class Grants {
   /** The actors whose grants need checking. Undefined means all actors, after an event that may affect any of them. */
   private unsure: Set<Member> | undefined;
   private timer: NodeJS.Timeout | undefined;
+  private notBeforeMs = 0;
   /** How many grants each actor has used, as far as the restart history has recorded. */
   private readonly claims = new WeakMap<Member, number>();
 
@@ -62,32 +70,37 @@ export class Grants {
 
   renew(): void {
     if (this.unsure?.size === 0) return;
-    const { tree, history } = this.judgement;
     const nowMs = monotonicMs();
     const settings = { seed: this.seed };
     const isForAll = this.unsure === undefined;
+    if (isForAll && nowMs < this.notBeforeMs) return this.checkAllAt(this.notBeforeMs);
+    const { tree, history } = this.judgement;
     const candidates = candidatesIn(tree, new Set([...history.gone, ...history.ended]));
+    const ruleOf = oncePer((group: Supervisor) => aloneIn(group, history, nowMs, settings));
     const isAlone = (path: string): boolean => {
       const candidate = candidates.get(path);
       if (candidate === undefined) return false;
       const { group, leaf } = candidate;
-      // A decision takes time for every actor in its tree, so it gets only the part that can matter.
-      const part = group.strategy === 'one_for_one' ? { ...group, children: [leaf] } : group;
-      return comesBackAlone(part, history, path, nowMs, settings);
+      if (group.strategy === 'one_for_one') return ruleOf(group)(leaf);
+      return comesBackAlone(group, history, path, nowMs, settings);
     };
     for (const m of this.unsure ?? this.population.members) {
       this.grant(m, m.state === 'running' && isAlone(m.place.path));
     }
     this.unsure = new Set();
     if (!isForAll) return;
+    this.notBeforeMs = nowMs + PAUSE_MS * Math.floor(this.population.members.length / 100);
+    this.checkAllAt(forgetsAtMs(tree, history, nowMs, settings));
+  }
+
+  private checkAllAt(dueMs: number | undefined): void {
     clearTimeout(this.timer);
-    const againMs = forgetsAtMs(tree, history, nowMs, settings);
-    if (againMs === undefined) return;
+    if (dueMs === undefined) return;
     const again = (): void => {
       this.doubt();
       this.renew();
     };
-    this.timer = setTimeout(again, againMs - nowMs).unref();
+    this.timer = setTimeout(again, Math.max(1, dueMs - monotonicMs())).unref();
   }
 
   close(): void {

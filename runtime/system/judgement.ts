@@ -1,4 +1,5 @@
 /** The supervisors of a system: their tree, their restart history and their decisions. */
+import { oncePer } from '#proto/once-per.ts';
 import {
   decide,
   type Exit,
@@ -10,32 +11,48 @@ import {
 } from '#supervisors/decide.ts';
 import type { Supervisor } from '#supervisors/tree.ts';
 import type { SupervisorSpec } from '../spec.ts';
-import { isAtOrBelow } from './directory.ts';
+import { parentOf } from './directory.ts';
 import { supervisorOf } from './supervision-tree.ts';
 
+const treeOf = oncePer((root: SupervisorSpec) => supervisorOf(root));
+
+/** Tree and history are updated only when they are read, because many children may be added or removed at once. */
 export class Judgement {
-  tree: Supervisor;
-  history: History = NO_HISTORY;
+  private root: SupervisorSpec;
+  private recorded: History = NO_HISTORY;
+  /** The children that have left the tree, and that `recorded` may still name. */
+  private readonly left = new Set<string>();
   private readonly settings: Settings;
 
   constructor(root: SupervisorSpec, settings: Settings) {
-    this.tree = supervisorOf(root);
+    this.root = root;
     this.settings = settings;
+  }
+
+  get tree(): Supervisor {
+    return treeOf(this.root);
+  }
+
+  get history(): History {
+    if (this.left.size === 0) return this.recorded;
+    const hasLeft = (path: string): boolean =>
+      path !== '' && (this.left.has(path) || hasLeft(parentOf(path)));
+    const { restarts, attempts, gone, ended } = this.recorded;
+    const known = [...Object.keys(restarts), ...Object.keys(attempts), ...gone, ...ended];
+    const over = new Set(known.filter(hasLeft));
+    if (over.size > 0) this.recorded = forgotten(this.recorded, over);
+    this.left.clear();
+    return this.recorded;
   }
 
   /** The tree has changed. */
   learn(root: SupervisorSpec): void {
-    this.tree = supervisorOf(root);
+    this.root = root;
   }
 
   /** Removes a child and its descendants from the history, after they have left the tree. */
   forget(line: string): void {
-    const { restarts, attempts, gone, ended } = this.history;
-    const known = [...Object.keys(restarts), ...Object.keys(attempts), ...gone, ...ended];
-    this.history = forgotten(
-      this.history,
-      new Set(known.filter((path) => isAtOrBelow(line, path))),
-    );
+    this.left.add(line);
   }
 
   /** Whether the child at `path` has ended and has not been started again. */
@@ -46,7 +63,7 @@ export class Judgement {
   /** Decides how to handle an exit, and records it in the history. */
   of(exit: Exit): Plan {
     const plan = decide(this.tree, this.history, exit, this.settings);
-    this.history = plan.history;
+    this.recorded = plan.history;
     return plan;
   }
 }

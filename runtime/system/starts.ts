@@ -5,6 +5,11 @@ import type { Member } from './member.ts';
 import type { Newcomers } from './newcomers.ts';
 import type { Population } from './population.ts';
 
+/** The name of a child of the root, or the index of a thread. */
+type Group = string | number;
+/** For each group with starts under way, whether they include a restart. */
+type UnderWay = Map<Group, 'first' | 'restart'>;
+
 export class Starts {
   /** Actors that should run and do not, and when they may be started. */
   readonly wanted = new Map<Member, number>();
@@ -38,10 +43,13 @@ export class Starts {
 
   /** Calls `start` for each actor that is due and may begin, and `over` whenever something has settled that others may wait for. */
   beginDue(nowMs: number, start: (m: Member) => Promise<void>, over: () => void): void {
-    const held = new Set<string>();
+    if (this.wanted.size === 0) return;
+    const held = new Set<Group>();
+    const underWay: UnderWay = new Map();
+    for (const m of this.busy.keys()) this.note(m, underWay);
     for (const m of this.population.members) {
       const notBeforeMs = this.wanted.get(m);
-      if (notBeforeMs === undefined || notBeforeMs > nowMs || !this.mayBegin(m)) continue;
+      if (notBeforeMs === undefined || notBeforeMs > nowMs || !this.mayBegin(m, underWay)) continue;
       // A start on a thread that is being ended would fail and count as a crash. The rest of the group waits too, to keep its order.
       const ending = this.population.thread(m)?.ending();
       if (ending !== undefined) {
@@ -55,24 +63,28 @@ export class Starts {
         over();
       });
       this.busy.set(m, work);
+      this.note(m, underWay);
     }
   }
 
   /** Members of one group restart one after the other: a child of the root, or the actors of a thread. */
-  private group(m: Member): string {
+  private group({ place: { path, thread } }: Member): Group {
     if (this.strategy !== 'one_for_one') return '';
-    const [top, ...below] = m.place.path.split('.');
-    return below.length === 0 ? `thread ${m.place.thread}` : top!;
+    const dot = path.indexOf('.');
+    return dot < 0 ? thread : path.slice(0, dot);
   }
 
   /** First starts follow their own order and may overlap, but a restart never overlaps with another start in its group. */
-  private mayBegin(m: Member): boolean {
+  private mayBegin(m: Member, underWay: UnderWay): boolean {
+    const others = underWay.get(this.group(m));
+    if (others === 'restart' || (others === 'first' && !this.isNew(m))) return false;
     if (this.busy.has(m)) return false;
     if (this.first.awaits(m.place.path) && !this.first.mayBegin(m.place.path)) return false;
-    if (!this.newcomers.mayBegin(m)) return false;
+    return this.newcomers.mayBegin(m);
+  }
+
+  private note(m: Member, underWay: UnderWay): void {
     const group = this.group(m);
-    return ![...this.busy.keys()].some(
-      (other) => this.group(other) === group && !(this.isNew(m) && this.isNew(other)),
-    );
+    if (underWay.get(group) !== 'restart') underWay.set(group, this.isNew(m) ? 'first' : 'restart');
   }
 }

@@ -3,6 +3,7 @@
  * up others; below one child of the root everything restarts one after the other, in start order.
  */
 import { monotonicMs } from '#native/clock.ts';
+import { oncePer } from '#proto/once-per.ts';
 import type { Exit, Plan, Settings } from '#supervisors/decide.ts';
 import { isAlone } from '#supervisors/grant.ts';
 import { isFailure, type Reason } from '#supervisors/strategy.ts';
@@ -46,11 +47,15 @@ export type SupervisionListener = {
   readonly end: (outcome: 'shutdown' | 'failed') => void;
 };
 
+/** The list of members is replaced at each change, so each of these maps stays as it is. */
+const pathsOf = oncePer(
+  (members: readonly Member[]) => new Map(members.map((m) => [m.place.path, m])),
+);
+
 export class Supervision {
   private readonly judgement: Judgement;
   private readonly population: Population;
   private readonly on: SupervisionListener;
-  private byPath: ReadonlyMap<string, Member> = new Map();
   private readonly deaths: Death[] = [];
   /** External requests, which are carried out between two decisions. */
   private readonly asked: { readonly work: () => Promise<void>; readonly done: () => void }[] = [];
@@ -84,10 +89,13 @@ export class Supervision {
 
   /** Reads the tree again, in which this group has changed. */
   private learn(path: string): void {
-    const { members, census } = this.population;
+    const { census } = this.population;
     if (groupAt(census.root, path)?.strategy !== 'one_for_one') this.grants.doubt();
     this.judgement.learn(census.root);
-    this.byPath = new Map(members.map((m) => [m.place.path, m]));
+  }
+
+  private get byPath(): ReadonlyMap<string, Member> {
+    return pathsOf(this.population.members);
   }
 
   /** Registers actors added at run time. Resolves when all have started, and rejects if one fails to. */
