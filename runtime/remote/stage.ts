@@ -233,7 +233,7 @@ export class Stage {
     machine.register.open(actor);
     mailbox.adapter = { commands: {} }; // The thread must not block, because it reads from the network.
     mailboxes.set(actor, mailbox);
-    shell.add(mailbox, true); // It is pinned, because its line pauses its lanes and gives it work between passes.
+    shell.add(mailbox);
     this.ground.host.program.queues.attach(mailbox);
     machine.register.begin(actor);
     this.stir();
@@ -296,12 +296,14 @@ export class Stage {
   /** Stops reading the stand-in's lanes, which applies backpressure to its senders. Messages from the remote actor still flow. */
   ignore(mailbox: Mailbox): void {
     stopReading(mailbox.inputs);
+    this.ground.shell.pollSet.rewire(mailbox);
     mailbox.asking.paused ??= freeAnswersOf(mailbox);
     this.ground.host.program.queues.detach(mailbox);
   }
 
   listen(mailbox: Mailbox): void {
     if (!readAgain(mailbox.inputs)) return;
+    this.ground.shell.pollSet.rewire(mailbox);
     mailbox.asking.paused = undefined;
     this.ground.host.program.queues.attach(mailbox);
     this.ground.shell.soon();

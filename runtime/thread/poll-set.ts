@@ -5,6 +5,7 @@
 import { BELLS, type Doorbells } from '#native/lanes/doorbells.ts';
 import type { Lane } from '#native/lanes/lane.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
+import { lanesOf } from '../mailbox/unheard.ts';
 
 /** Up to this many mailboxes and lanes together are polled even if they are idle. */
 const POLLED_MAX = 32;
@@ -25,7 +26,6 @@ export class PollSet {
   private readonly needingLoop = new Set<Mailbox>();
   /** The dormant actors that wait for another actor to start, answer or end. */
   private readonly watching = new Set<Mailbox>();
-  private readonly pinned = new WeakSet<Mailbox>();
   /** For each bell, its lanes with their receivers. */
   private readonly byBell = new Map<number, Map<Lane, Mailbox>>();
   private readonly thread: number;
@@ -49,14 +49,12 @@ export class PollSet {
     return this.byBell.size > 0 && this.bells.hasRung(this.thread);
   }
 
-  /** A pinned mailbox and its lanes are always polled. */
-  add(mailbox: Mailbox, isPinned: boolean): void {
+  add(mailbox: Mailbox): void {
     this.active.push(mailbox);
-    if (isPinned) this.pinned.add(mailbox);
   }
 
   remove(mailbox: Mailbox): void {
-    for (const lane of mailbox.inputs) this.takeBell(lane, mailbox);
+    for (const lane of lanesOf(mailbox.inputs)) this.takeBell(lane, mailbox);
     this.activate(mailbox);
     const at = this.active.indexOf(mailbox);
     if (at >= 0) this.active.splice(at, 1);
@@ -118,7 +116,7 @@ export class PollSet {
 
   private poll(lane: Lane, receiver: Mailbox): void {
     this.takeBell(lane, receiver);
-    receiver.polled.push(lane);
+    if (receiver.inputs.length > 0) receiver.polled.push(lane); // Otherwise its inputs are paused.
     this.activate(receiver);
   }
 
@@ -143,10 +141,10 @@ export class PollSet {
 
   /** Gives bells to the actor's idle lanes. Returns false if the actor still has to be polled. */
   private makeDormant(mailbox: Mailbox): boolean {
-    if (this.pinned.has(mailbox)) return false;
-    mailbox.catchUp(this.epoch); // It may not have had a turn in this epoch yet.
     mailbox.polled = mailbox.polled.filter((lane) => !this.giveBell(lane, mailbox));
-    if (mailbox.polled.length > 0 || hasOwnWork(mailbox) || mailbox.relieved) return false;
+    if (mailbox.polled.length > 0) return false;
+    mailbox.catchUp(this.epoch); // It may not have had a turn in this epoch yet.
+    if (hasOwnWork(mailbox) || mailbox.relieved) return false;
     mailbox.account.settle();
     mailbox.local.onPush = () => this.activate(mailbox);
     this.dormant.add(mailbox);

@@ -98,8 +98,8 @@ export class Shell {
     this.askForTurn();
   }
 
-  add(mailbox: Mailbox, isPinned = false): void {
-    this.pollSet.add(mailbox, isPinned);
+  add(mailbox: Mailbox): void {
+    this.pollSet.add(mailbox);
     this.soon();
   }
 

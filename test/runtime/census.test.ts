@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Census, GUESTS_MAX, type Refusal, STARTED_MAX } from '#runtime/system/census.ts';
+import { resolve } from '#runtime/system/directory.ts';
 import { actor, supervisor } from '#test/kit/actors/system.ts';
 
 const here = new URL(import.meta.url);
@@ -47,6 +48,20 @@ test('a line that is refused leaves no trace, and a thread is free when its last
     return member!.place.thread;
   });
   expect(threads).toEqual([2, 2, 2]);
+});
+
+test("the program's addresses find what a search of all places finds", () => {
+  const all = census();
+  all.admit('group', actor('left', here, { actor: 'first' }));
+  all.release(all.remove('group.left'));
+  all.admit('group', actor('one', here, { actor: 'first' }));
+  all.admit('', supervisor('new', [actor('second', here)]));
+  const paths = ['.first', '.group', '.group.left', '.group.one', '.new', '.new.second'];
+  for (const name of ['first', 'second', 'one']) {
+    for (const branch of [undefined, 'group', 'new', 'one', ...paths]) {
+      expect(all.find(name, branch)).toEqual(resolve(all.places, '', name, branch));
+    }
+  }
 });
 
 test('guests of other nodes have places of their own, and leave those of this node to its own actors', () => {

@@ -6,6 +6,7 @@ import { type Envelope, HEADER_WORDS } from '#native/lanes/record.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';
 import type { Mailbox } from '#runtime/mailbox/mailbox.ts';
 import { type Own, OwnMessages } from '#runtime/mailbox/own-messages.ts';
+import { readAgain, stopReading } from '#runtime/mailbox/unheard.ts';
 import { PollSet } from '#runtime/thread/poll-set.ts';
 
 const [HOME, AWAY] = [0, 1];
@@ -47,7 +48,7 @@ const threadOf = (actors: number) => {
     set.rewire(mailbox);
   };
   for (const mailbox of mailboxes) {
-    set.add(mailbox, false);
+    set.add(mailbox);
     connect(mailbox);
   }
   const send = (k: number): void => {
@@ -118,6 +119,19 @@ test('a removed actor and a removed lane are not polled again', () => {
   for (const k of [1, 2]) send(k);
   mailboxes[1]!.local.push({} as Own);
   expect(pass()).toBe(0);
+});
+
+test('a lane that rings while it is paused is polled only afterwards', () => {
+  const { set, mailboxes, send, pass, rest } = threadOf(40);
+  rest();
+  const standIn = mailboxes[5]!;
+  stopReading(standIn.inputs);
+  set.rewire(standIn);
+  send(5);
+  expect(pass()).toBe(0);
+  readAgain(standIn.inputs);
+  set.rewire(standIn);
+  expect(pass()).toBe(1);
 });
 
 test('a watcher misses no epoch, including the one in which it becomes dormant', () => {
