@@ -1,18 +1,19 @@
 /**
  * Claim: idle actors cost their neighbours little. A dispatcher has a worker for each of 1,000 customers, all on one other thread.
- * The baseline has four workers. Everything is done one after the other, and times are means.
+ * The baseline has four workers. Questions and starts are made one after the other, and their times are means.
  *
  *   node runtime bench crowd [--rounds n] [-o json]
  */
 import type { Result } from '#proto/result.ts';
 import { at } from '#runtime/actor.ts';
-import { testSystem } from '#test/kit/actors/system.ts';
+import { supervisor, testSystem } from '#test/kit/actors/system.ts';
 import { dispatcher } from './fixtures/dispatcher.ts';
 import { sink } from './fixtures/protocol.ts';
+import { thrower } from './fixtures/thrower.ts';
 import { benchActor } from './kit/lane-system.ts';
 import { benchMain, type Options } from './kit/main.ts';
 import { type Figures, interleave } from './kit/rounds.ts';
-import { compared, type Measured } from './kit/rows.ts';
+import { compared, figure, type Measured } from './kit/rows.ts';
 
 const [MANY, FEW] = [1000, 4];
 const POLLS = 10_000;
@@ -55,6 +56,26 @@ const among = (workers: number) => async (): Promise<Figures> => {
   }
 };
 
+/** All workers crash at once, as when their database is gone. */
+const crashOf = async (workers: number): Promise<Figures> => {
+  const children = Array.from({ length: workers }, (_, k) =>
+    benchActor(`worker-${k}`, 'thrower', {}, { thread: k === 0 ? 'own' : 'worker-0' }),
+  );
+  const intensity = { restarts: workers, periodS: 10 };
+  const system = await testSystem(supervisor('root', children, 'one_for_one', intensity));
+  const restarts = (): number => system.seen.filter(({ kind }) => kind === 'restarted').length;
+  try {
+    const beganMs = performance.now();
+    await Promise.all(
+      children.map(({ name }) => system.tell(at(thrower, `.${name}`), { kind: 'crash' })),
+    );
+    await system.until(() => restarts() === workers, DEADLINE_MS);
+    return { ms: performance.now() - beganMs };
+  } finally {
+    await system.end();
+  }
+};
+
 const ROWS = {
   actor: 'a question from an actor',
   program: 'a question from the program',
@@ -65,15 +86,18 @@ const run = async ({ rounds }: Options): Promise<Measured[]> => {
   const parties = [
     { name: 'many', measure: among(MANY) },
     { name: 'few', measure: among(FEW) },
+    { name: 'crash', measure: () => crashOf(MANY) },
   ];
   const all = await interleave(parties, rounds);
-  return Object.entries(ROWS).map(([figure, text]) =>
+  const rows = Object.entries(ROWS).map(([name, text]) =>
     compared(
       { bench: 'crowd', name: `${text}, ${MANY} workers against ${FEW}`, unit: 'us' },
-      all.of('many', figure),
-      all.of('few', figure),
+      all.of('many', name),
+      all.of('few', name),
     ),
   );
+  const name = `${MANY} workers crash at once, until all restarts are reported`;
+  return [...rows, figure({ bench: 'crowd', name, unit: 'ms' }, all.of('crash', 'ms'))];
 };
 
 await benchMain(run, 3);
