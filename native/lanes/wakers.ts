@@ -73,9 +73,20 @@ export type Wakers = {
 
 export const wakersBytes = (threads: number): number => (threads + 1) * STRIDE * 4;
 
+const place = (thread: number): number => (thread + 1) * STRIDE;
+
+const countBusy = (words: Int32Array, atMs: number, spanMs: number): number => {
+  const now = atMs | 0;
+  const threads = words[THREADS] || words.length / STRIDE - 1;
+  let count = 0;
+  for (let t = 0; t < threads; t++) {
+    if ((now - words[place(t) + WORKED]!) >>> 0 <= spanMs) count++;
+  }
+  return count;
+};
+
 export const openWakers = (memory: SharedArrayBuffer): Wakers => {
   const words = new Int32Array(memory);
-  const place = (thread: number): number => (thread + 1) * STRIDE;
   const run = (): void => {
     Atomics.add(words, 0, 1);
   };
@@ -98,15 +109,7 @@ export const openWakers = (memory: SharedArrayBuffer): Wakers => {
       words[place(thread) + WORKED] = atMs | 0;
     },
     worked: (thread) => Atomics.load(words, place(thread) + WORKED),
-    busy: (atMs, spanMs) => {
-      const now = atMs | 0;
-      const threads = words[THREADS] || words.length / STRIDE - 1;
-      let count = 0;
-      for (let t = 0; t < threads; t++) {
-        if ((now - words[place(t) + WORKED]!) >>> 0 <= spanMs) count++;
-      }
-      return count;
-    },
+    busy: (atMs, spanMs) => countBusy(words, atMs, spanMs),
     join: (thread = words.length / STRIDE - 2) => {
       // There is no race, because only the main thread starts threads.
       if (thread >= words[THREADS]!) Atomics.store(words, THREADS, thread + 1);
