@@ -23,7 +23,14 @@ export const BELL = 97;
 export const WRITTEN = 128;
 const CONTROL_WORDS = 160;
 
-export const laneBytes = (words: number): number => (CONTROL_WORDS + words) * 4;
+export const laneBytes = (words: number): number => {
+  if (!Number.isInteger(words) || !Number.isInteger(Math.log2(words))) {
+    throw new RangeError(
+      `lanes.words: expected a power of two, such as 8192, not ${JSON.stringify(words)}`,
+    );
+  }
+  return (CONTROL_WORDS + words) * 4;
+};
 
 /**
  * The memory of a lane as typed arrays. They are made once for each thread and used by every

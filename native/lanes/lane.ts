@@ -95,7 +95,6 @@ export class Lane {
     this.text = views.text;
     this.capacity = this.i32.length;
     this.mask = this.capacity - 1;
-    if ((this.capacity & this.mask) !== 0) throw new RangeError('lane words: a power of two');
     this.quarter = this.capacity >> 2;
     this.index = ends.index;
     this.from = ends.from;
