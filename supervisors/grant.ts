@@ -1,8 +1,7 @@
 /** Restarts that a supervisor grants beforehand, so that a crash need not wait for its decision. Pure. */
-import { attempt, BACKOFF, delayMs, seedOf } from './backoff.ts';
+import { BACKOFF } from './backoff.ts';
 import { decide, type History, type Plan, type Settings } from './decide.ts';
-import { comesBack } from './strategy.ts';
-import { type Leaf, parentOf, type Supervisor } from './tree.ts';
+import { parentOf, type Supervisor } from './tree.ts';
 
 /** Nothing but this actor is started, at once. */
 export const isAlone = (plan: Plan, path: string): boolean =>
@@ -25,28 +24,6 @@ export const comesBackAlone = (
 ): boolean =>
   parentOf(tree, path)?.asks !== true && // what its code will say is not known beforehand
   isAlone(decide(tree, history, { paths: [path], reason: 'crash', atMs }, settings), path);
-
-/**
- * Answers `comesBackAlone` for each running actor of a `one_for_one` group. A decision takes time for the whole group and its history,
- * so one for each actor would be too slow in a large group.
- */
-export const aloneIn = (
-  group: Supervisor,
-  history: History,
-  atMs: number,
-  settings: Settings,
-): ((leaf: Leaf) => boolean) => {
-  const { intensity, asks, backoff = settings.backoff ?? BACKOFF } = group;
-  const sinceMs = atMs - intensity.periodS * 1000;
-  const recent = (history.restarts[group.path] ?? []).filter(({ fromMs }) => fromMs > sinceMs);
-  if (asks || recent.length + 1 > intensity.restarts) return () => false;
-  const gone = new Set(history.gone);
-  return ({ path, restart }) => {
-    if (gone.has(path) || !comesBack(restart, 'crash')) return false;
-    const { count } = attempt(history.attempts[path], atMs, backoff);
-    return delayMs(count, seedOf(settings.seed, path), backoff) === 0;
-  };
-};
 
 /** When the next restart of the history is forgotten; undefined when none is left to forget. */
 export const forgetsAtMs = (

@@ -4,7 +4,10 @@
  */
 import { monotonicMs } from '#native/clock.ts';
 import { oncePer } from '#proto/once-per.ts';
-import { aloneIn, comesBackAlone, forgetsAtMs } from '#supervisors/grant.ts';
+import { attempt, BACKOFF, delayMs, seedOf } from '#supervisors/backoff.ts';
+import type { History, Settings } from '#supervisors/decide.ts';
+import { comesBackAlone, forgetsAtMs } from '#supervisors/grant.ts';
+import { comesBack } from '#supervisors/strategy.ts';
 import type { Leaf, Supervisor } from '#supervisors/tree.ts';
 import type { Judgement } from './judgement.ts';
 import type { Member } from './member.ts';
@@ -34,6 +37,28 @@ const candidatesIn = (
     else if (k >= first) found.set(child.path, { group, leaf: child });
   }
   return found;
+};
+
+/**
+ * Answers `comesBackAlone` for each running actor of a `one_for_one` group. A decision takes time for the whole group and its history,
+ * so one for each actor would be too slow in a large group.
+ */
+const aloneIn = (
+  group: Supervisor,
+  history: History,
+  atMs: number,
+  settings: Settings,
+): ((leaf: Leaf) => boolean) => {
+  const { intensity, asks, backoff = settings.backoff ?? BACKOFF } = group;
+  const sinceMs = atMs - intensity.periodS * 1000;
+  const recent = (history.restarts[group.path] ?? []).filter(({ fromMs }) => fromMs > sinceMs);
+  if (asks || recent.length + 1 > intensity.restarts) return () => false;
+  const gone = new Set(history.gone);
+  return ({ path, restart }) => {
+    if (gone.has(path) || !comesBack(restart, 'crash')) return false;
+    const { count } = attempt(history.attempts[path], atMs, backoff);
+    return delayMs(count, seedOf(settings.seed, path), backoff) === 0;
+  };
 };
 
 export class Grants {
