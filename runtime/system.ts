@@ -351,7 +351,7 @@ class Running {
   }
 
   private async kill(path: string): Promise<void> {
-    const member = this.population.members.find((m) => m.place.path === path);
+    const member = this.population.census.memberAt(path);
     if (member === undefined) throw new RangeError(`no actor ${path}`);
     const thread = this.population.thread(member);
     if (thread !== undefined) await this.terminate(thread, 'killed');

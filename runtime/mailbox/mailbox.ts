@@ -215,10 +215,9 @@ export class Mailbox implements ActorContext {
 
   /** Nothing is pending that a passivation would lose. */
   get settled(): boolean {
-    const { asking, timers, watches, cancellations, services, deliveries, receipts } = this;
-    const pending = asking.open + timers.pending + watches.pending + cancellations.pending;
-    const tied = services.pending + deliveries.pending + receipts.pending + this.stashed.pending;
-    if (pending + tied + this.held.length + this.fx.starting.pending > 0) return false;
+    const { timers, deliveries, receipts, stashed, held, fx } = this;
+    const pending = timers.pending + deliveries.pending + receipts.pending + stashed.pending;
+    if (this.isWatching || pending + held.length + fx.starting.pending > 0) return false;
     return !this.suspended && !this.waiting() && !this.owed?.any();
   }
 

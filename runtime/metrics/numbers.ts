@@ -171,7 +171,7 @@ export const treeOf = (
   const children = spec.children.map((child): TreeNode => {
     const own = joinPath(path, child.name);
     if (child.kind === 'supervisor') return treeOf(population, facts, child, own);
-    const member = population.members.find((m) => m.place.path === own)!;
+    const member = population.census.memberAt(own)!;
     const n = standingOf(population, member, readCounts(member.metrics));
     const { thread, state, restarts, messages } = n;
     return {

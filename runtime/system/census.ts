@@ -97,6 +97,10 @@ export class Census {
     return this.byIndex[index]!;
   }
 
+  memberAt(path: string): Member | undefined {
+    return this.byPath.get(path);
+  }
+
   /** Whether the tree has an actor at this path. */
   has(path: string): boolean {
     return this.byPath.has(path);

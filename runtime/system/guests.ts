@@ -22,7 +22,7 @@ export class GuestPlaces {
   /** Resolves to the place when every thread knows it. `path` is that of the actor on its own node. */
   async seat(node: string, path: string): Promise<Result<number, string>> {
     const { population } = this;
-    const program = population.members.find(({ place }) => place.path === programPath(node));
+    const program = population.census.memberAt(programPath(node));
     const guest = program && population.census.lend(program, path);
     if (guest === undefined) {
       return err(`${GUESTS_MAX} actors that other nodes have started deliver here already`);
