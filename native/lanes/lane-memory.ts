@@ -6,6 +6,7 @@
  *   HEAD, TAKEN     written by the consumer in batches: words and messages that are free again
  *   CURSOR          written by the consumer before each step: where its next incarnation goes on
  *   TAIL, SENT      written by the producer: words and messages that the consumer may read
+ *   ORIGIN          written by the producer while the lane is empty: the position of the ring's first word
  *   STALLED, BELL   rarely written: the producer is waiting for room, with a message or with an answer;
  *                   1 + the doorbell that the producer has to ring, or 0 while the consumer polls
  *   WRITTEN         written by the producer after each record: what its next incarnation has to publish
@@ -18,10 +19,14 @@ export const TAKEN = 1;
 export const CURSOR = 32;
 export const TAIL = 64;
 export const SENT = 65;
+export const ORIGIN = 66;
 export const STALLED = 96;
 export const BELL = 97;
 export const WRITTEN = 128;
 const CONTROL_WORDS = 160;
+
+/** Written instead of a record length when the next record is at the beginning of the ring. */
+export const WRAP = -1;
 
 export const laneBytes = (words: number): number => {
   if (!Number.isInteger(words) || !Number.isInteger(Math.log2(words))) {
@@ -49,11 +54,34 @@ export const opened = oncePer((memory: SharedArrayBuffer) => {
   };
 });
 
+type Ring = { readonly control: Int32Array; readonly i32: Int32Array };
+
+/** Valid only for a position that has not been released, because the origin of an empty lane may move. */
+const offsetIn = ({ control, i32 }: Ring, position: number): number =>
+  (position - Atomics.load(control, ORIGIN)) & (i32.length - 1);
+
+/** Lists the records between two positions, which nobody may overwrite meanwhile. */
+export function* recordsIn(
+  ring: Ring,
+  from: number,
+  to: number,
+): Generator<{ readonly position: number; readonly offset: number }> {
+  for (let position = from; ((to - position) | 0) > 0; ) {
+    const offset = offsetIn(ring, position);
+    const words = ring.i32[offset]!;
+    if (words !== WRAP) yield { position, offset };
+    position = (position + (words === WRAP ? ring.i32.length - offset : words)) | 0;
+  }
+}
+
 /** Exposes the control words and the ring of a lane to code that is neither its producer nor its consumer. */
 export const laneView = (memory: SharedArrayBuffer) => {
-  const { control, i32: words } = opened(memory);
+  const ring = opened(memory);
+  const { control, i32: words } = ring;
   return {
     words,
+    offsetOf: (position: number) => offsetIn(ring, position),
+    unread: () => recordsIn(ring, Atomics.load(control, CURSOR), Atomics.load(control, TAIL)),
     head: () => Atomics.load(control, HEAD),
     cursor: () => Atomics.load(control, CURSOR),
     tail: () => Atomics.load(control, TAIL),

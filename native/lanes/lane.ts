@@ -13,15 +13,15 @@ import type { SlabPool } from './slab.ts';
 import type { Wakers } from './wakers.ts';
 
 // V8 reloads an imported constant at each use, but inlines a local one.
-const { HEAD, TAKEN, CURSOR, TAIL, SENT, BELL, STALLED, WRITTEN } = laneMemory;
+const { HEAD, TAKEN, CURSOR, TAIL, SENT, ORIGIN, BELL, STALLED, WRITTEN, WRAP } = laneMemory;
 const { REPLY } = record;
 
 /** Values of STALLED while the producer is waiting. */
 const WITH_MESSAGE = 1;
 const WITH_ANSWER = 2;
 
-/** Written instead of a record length when the next record is at the beginning of the ring. */
-export const WRAP = -1;
+/** After this many words the producer checks whether the lane is empty. A lane without a backlog thus uses one or two pages. */
+const CHECK_WORDS = 512;
 
 /**
  * Fields that the constructor sets use `declare`, as in the other classes on the message path. An ordinary field starts as
@@ -52,6 +52,9 @@ export class Lane {
   dirty = false;
   /** The last message was refused because no slab was free, not because the lane was full. */
   starved = false;
+  /** The end of the ring, or 0 when the next `reserve` has to check whether the lane is empty. */
+  private limit = 0;
+  private checkedAt = 0;
   // used by the consumer
   declare head: number;
   declare released: number;
@@ -68,6 +71,7 @@ export class Lane {
    */
   twin: Lane | undefined;
   declare private readonly mask: number;
+  declare private origin: number;
   declare private seenHead: number;
   declare private seenTaken: number;
   declare private seenTail: number;
@@ -104,6 +108,7 @@ export class Lane {
     this.depthMax = depthMax;
     this.tail = Atomics.load(this.control, TAIL);
     this.seenTail = this.tail;
+    this.origin = Atomics.load(this.control, ORIGIN);
     this.seenHead = Atomics.load(this.control, HEAD);
     this.seenTaken = Atomics.load(this.control, TAKEN);
     this.stalledHead = this.seenHead;
@@ -136,16 +141,9 @@ export class Lane {
   /** The newest sequence in the records between two positions. */
   private lastSequence(from: number, to: number, known: number): number {
     let sequence = known;
-    for (let at = from; at !== to; ) {
-      const offset = at & this.mask;
-      const words = this.i32[offset]!;
-      if (words === WRAP) {
-        at = (at + this.capacity - offset) | 0;
-        continue;
-      }
+    for (const { offset } of laneMemory.recordsIn(this, from, to)) {
       const counted = this.i32[offset + 2]!;
       if (((counted - sequence) | 0) > 0) sequence = counted;
-      at = (at + words) | 0;
     }
     return sequence;
   }
@@ -156,15 +154,27 @@ export class Lane {
    */
   reserve(words: number, room: number): number {
     this.starved = false;
-    const { tail, capacity } = this;
-    const offset = tail & this.mask;
+    const { tail } = this;
+    const offset = (tail - this.origin) & this.mask;
     const used = (tail - this.seenHead) | 0;
-    const fits = offset + words <= capacity && used + words + room <= capacity;
-    return fits ? offset : this.reserveFurther(offset, words, room);
+    const fits = offset + words <= this.limit && used + words + room <= this.capacity;
+    return fits ? offset : this.reserveFurther(words, room);
   }
 
-  /** The slow path of `reserve`: the record does not fit before the end of the ring, or into the last known free space. */
-  private reserveFurther(offset: number, words: number, room: number): number {
+  /** Returns to the beginning of an empty ring, so that the rest of it never becomes resident. */
+  private moveOriginIfEmpty(): void {
+    this.limit = this.capacity;
+    this.checkedAt = this.tail;
+    this.seenHead = Atomics.load(this.control, HEAD);
+    if (this.seenHead !== this.tail) return;
+    this.origin = this.tail;
+    Atomics.store(this.control, ORIGIN, this.origin);
+  }
+
+  /** The slow path of `reserve`: the record does not fit before `limit`, or into the last known free space. */
+  private reserveFurther(words: number, room: number): number {
+    if (this.limit === 0) this.moveOriginIfEmpty();
+    const offset = (this.tail - this.origin) & this.mask;
     const end = this.capacity - offset;
     const need = end < words ? end + words : words;
     if (((this.tail + need - this.seenHead) | 0) > this.capacity - room) {
@@ -231,6 +241,7 @@ export class Lane {
   publish(): void {
     this.control[SENT] = this.sequence; // plain: becomes visible with the tail, at the latest
     Atomics.store(this.control, TAIL, this.tail);
+    if (((this.tail - this.checkedAt) | 0) >= CHECK_WORDS) this.limit = 0;
     const bell = Atomics.load(this.control, BELL);
     if (bell !== 0) this.wakers.bells.ring(this.to, bell - 1);
   }
@@ -242,21 +253,15 @@ export class Lane {
    */
   retract(span0: number, span1: number): void {
     let sequence = Atomics.load(this.control, SENT);
-    for (let at = Atomics.load(this.control, TAIL); at !== this.tail; ) {
-      const offset = at & this.mask;
-      const words = this.i32[offset]!;
-      if (words === WRAP) {
-        at = (at + this.capacity - offset) | 0;
-        continue;
-      }
+    const published = Atomics.load(this.control, TAIL);
+    for (const { position, offset } of laneMemory.recordsIn(this, published, this.tail)) {
       if (this.i32[offset + 12] === span0 && ((this.i32[offset + 13]! - span1) | 0) >= 0) {
-        this.tail = at;
+        this.tail = position;
         this.sequence = sequence;
-        this.control[WRITTEN] = at;
+        this.control[WRITTEN] = position;
         return;
       }
       sequence = this.i32[offset + 2]!;
-      at = (at + words) | 0;
     }
   }
 
@@ -298,7 +303,7 @@ export class Lane {
 
   /** Returns the offset of the next record, or -1. */
   peek(): number {
-    const offset = this.head & this.mask;
+    const offset = (this.head - this.origin) & this.mask;
     return this.head !== this.seenTail && this.i32[offset]! > 0 ? offset : this.lookFurther();
   }
 
@@ -309,8 +314,10 @@ export class Lane {
         if (this.twin?.dirty) this.twin.publish();
         this.seenTail = Atomics.load(this.control, TAIL);
         if (this.head === this.seenTail) return -1;
+        // The origin is read after the tail, and cannot move until these records are released.
+        this.origin = Atomics.load(this.control, ORIGIN);
       }
-      const offset = this.head & this.mask;
+      const offset = (this.head - this.origin) & this.mask;
       if (this.i32[offset] !== WRAP) return offset;
       // The producer may have started again at the beginning of the ring and then failed to write,
       // so look for a record once more. The cursor moves, too: otherwise it would point into room

@@ -34,7 +34,9 @@ const countLane = (lane: Lanes, generations: Int32Array, found: Int32Array): boo
   const { words } = lane;
   const mask = words.length - 1;
   const seen: number[] = [];
-  for (let at = from; ((to - at) | 0) > 0; at = (at + 2) | 0) {
+  const first = lane.offsetOf(from);
+  const end = first + ((to - from) | 0);
+  for (let at = first; at < end; at += 2) {
     const mark = words[at & mask]!;
     if ((mark & ~HANDLE_INDEX) !== HANDLE_MARK) continue;
     const index = mark & HANDLE_INDEX;

@@ -28,7 +28,7 @@ export const putBack = (
   if (suspect === undefined || suspect.poison || link === undefined) return false;
   if (suspect.delivery !== 0) return false; // the sender of a delivery sends it again
   const lane = laneView(link.memory);
-  const tag = lane.words[(suspect.position & (lane.words.length - 1)) + 1]!;
+  const tag = lane.words[lane.offsetOf(suspect.position) + 1]!;
   if ((tag & REPLY) === 0 && lane.rewind(suspect.position)) return true;
   hand.clear();
   return false;
@@ -77,8 +77,8 @@ export const poisonOf = (hand: Hand, inputs: readonly Link[]): Poison | undefine
   if (suspect === undefined || !suspect.poison || link === undefined) return undefined;
   if (suspect.delivery !== 0) return undefined; // a poison delivery is recognised by its number when it is sent again
   hand.clear();
-  const { words } = laneView(link.memory);
-  const offset = suspect.position & (words.length - 1);
+  const { words, offsetOf } = laneView(link.memory);
+  const offset = offsetOf(suspect.position);
   const header = words.slice(offset, offset + HEADER_WORDS);
   return { from: suspect.from, kind: header[1]! & KIND_MASK, header };
 };

@@ -59,8 +59,9 @@ export const readRecord = (
   { wakers, pool, protocols, traced }: Readers,
 ): Pick<InHand, 'kind' | 'trace' | 'message'> => {
   const lane = new Lane(memory, { index: from, from, to }, wakers, pool);
-  const at = held.position & (lane.capacity - 1);
-  const isThere = ((held.position - laneView(memory).head()) | 0) >= 0;
+  const view = laneView(memory);
+  const at = view.offsetOf(held.position);
+  const isThere = ((held.position - view.head()) | 0) >= 0;
   // A delivery that comes out of the stash has left its lane long ago.
   const isStashed = held.delivery !== 0 && lane.f64[(at + 6) >> 1] !== held.delivery;
   if (!isThere || isStashed) return { kind: 'message', trace: '', message: null };

@@ -3,7 +3,6 @@
  * by actors that learn of new addresses. They belong to the supervisor, so they survive the crash of either end.
  */
 import { giveUpMemory } from '#native/lanes/ballast.ts';
-import { WRAP } from '#native/lanes/lane.ts';
 import { laneView } from '#native/lanes/lane-memory.ts';
 import { KIND_MASK } from '#native/lanes/record.ts';
 import type { Register } from '#native/lanes/register.ts';
@@ -16,15 +15,9 @@ import type { Link, Sending, ServiceTable } from './thread.ts';
 
 /** Counts the unread records of a lane that are neither questions, answers nor deliveries. Nobody may read it meanwhile. */
 const toldIn = ({ memory }: Link): number => {
-  const { words, cursor, tail } = laneView(memory);
-  const end = tail();
+  const { words, unread } = laneView(memory);
   let count = 0;
-  for (let at = cursor(); ((end - at) | 0) > 0; ) {
-    const offset = at & (words.length - 1);
-    const isWrap = words[offset] === WRAP;
-    if (!isWrap && words[offset + 1]! <= KIND_MASK) count++;
-    at = (at + (isWrap ? words.length - offset : words[offset]!)) | 0;
-  }
+  for (const { offset } of unread()) if (words[offset + 1]! <= KIND_MASK) count++;
   return count;
 };
 
