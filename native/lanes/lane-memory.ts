@@ -6,7 +6,8 @@
  *   HEAD, TAKEN     written by the consumer in batches: words and messages that are free again
  *   CURSOR          written by the consumer before each step: where its next incarnation goes on
  *   TAIL, SENT      written by the producer: words and messages that the consumer may read
- *   ORIGIN          written by the producer while the lane is empty: the position of the ring's first word
+ *   ORIGIN, PEAK    next to these, and written only while the lane is empty: the position of the ring's
+ *                   first word, and the most words that were written from an earlier origin
  *   STALLED, BELL   rarely written: the producer is waiting for room, with a message or with an answer;
  *                   1 + the doorbell that the producer has to ring, or 0 while the consumer polls
  *   WRITTEN         written by the producer after each record: what its next incarnation has to publish
@@ -20,10 +21,12 @@ export const CURSOR = 32;
 export const TAIL = 64;
 export const SENT = 65;
 export const ORIGIN = 66;
+const PEAK = 67;
 export const STALLED = 96;
 export const BELL = 97;
 export const WRITTEN = 128;
 const CONTROL_WORDS = 160;
+const PAGE_BYTES = 4096;
 
 /** Written instead of a record length when the next record is at the beginning of the ring. */
 export const WRAP = -1;
@@ -43,14 +46,15 @@ export const laneBytes = (words: number): number => {
  */
 export const opened = oncePer((memory: SharedArrayBuffer) => {
   const start = CONTROL_WORDS * 4;
+  const bytes = memory.byteLength - start;
   return {
     control: new Int32Array(memory, 0, CONTROL_WORDS),
-    i32: new Int32Array(memory, start),
-    f64: new Float64Array(memory, start),
-    i64: new BigInt64Array(memory, start),
-    u8: new Uint8Array(memory, start),
-    u16: new Uint16Array(memory, start),
-    text: Buffer.from(memory, start) as TextBuffer,
+    i32: new Int32Array(memory, start, bytes / 4),
+    f64: new Float64Array(memory, start, bytes / 8),
+    i64: new BigInt64Array(memory, start, bytes / 8),
+    u8: new Uint8Array(memory, start, bytes),
+    u16: new Uint16Array(memory, start, bytes / 2),
+    text: Buffer.from(memory, start, bytes) as TextBuffer,
   };
 });
 
@@ -59,6 +63,20 @@ type Ring = { readonly control: Int32Array; readonly i32: Int32Array };
 /** Valid only for a position that has not been released, because the origin of an empty lane may move. */
 const offsetIn = ({ control, i32 }: Ring, position: number): number =>
   (position - Atomics.load(control, ORIGIN)) & (i32.length - 1);
+
+/** How many words of the ring have ever been written. */
+const touchedWords = ({ control, i32 }: Ring): number =>
+  Math.min(i32.length, Math.max(control[PEAK]!, (control[WRITTEN]! - control[ORIGIN]!) >>> 0));
+
+/** Puts this position at the beginning of the ring. All records must have been released. */
+export const moveOrigin = (ring: Ring, position: number): void => {
+  ring.control[PEAK] = touchedWords(ring);
+  Atomics.store(ring.control, ORIGIN, position);
+};
+
+/** About how much physical memory the lane takes. */
+export const residentBytes = (memory: SharedArrayBuffer): number =>
+  PAGE_BYTES + 4 * touchedWords(opened(memory));
 
 /** Lists the records between two positions, which nobody may overwrite meanwhile. */
 export function* recordsIn(

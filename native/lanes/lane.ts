@@ -168,7 +168,7 @@ export class Lane {
     this.seenHead = Atomics.load(this.control, HEAD);
     if (this.seenHead !== this.tail) return;
     this.origin = this.tail;
-    Atomics.store(this.control, ORIGIN, this.origin);
+    laneMemory.moveOrigin(this, this.origin);
   }
 
   /** The slow path of `reserve`: the record does not fit before `limit`, or into the last known free space. */

@@ -2,9 +2,11 @@
  * Copies messages by encoding and decoding them in their lane layout. A value that does not fit the layout throws a RangeError that
  * names the field. The copy shares no memory with the original.
  */
+
 import { Lane } from '#native/lanes/lane.ts';
 import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
+import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { HEADER_WORDS, KIND_MASK } from '#native/lanes/record.ts';
 import { createArena, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';
@@ -24,7 +26,7 @@ export type LayoutCopy = {
 export const openLayoutCopy = (): LayoutCopy => {
   const wakers = openWakers(new SharedArrayBuffer(wakersBytes(1)));
   const pool = new SlabPool(createArena(SLABS, SLAB_DEFAULTS.bytes, 1), 0, wakers);
-  const memory = new SharedArrayBuffer(laneBytes(LANE_DEFAULTS.words));
+  const memory = mappedMemory(laneBytes(LANE_DEFAULTS.words));
   const lane = new Lane(memory, { index: 0, from: 0, to: 0 }, wakers, pool);
   const out = new OutEnvelope(0, () => 1, false);
   const received = <T extends object>(read: (body: number, kind: number) => T): T => {

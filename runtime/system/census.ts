@@ -2,7 +2,9 @@
  * The places of actors in the tree. Children can be added and removed at run time, while those from the start keep their places.
  * Shared memory is reserved for the largest number, and takes physical memory only when it is used.
  */
+
 import { unixMs } from '#native/clock.ts';
+import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { metricsBytes } from '../metrics/metrics.ts';
 import type { StartFailure } from '../outcomes.ts';
 import { SPEAKING } from '../remote/spread.ts';
@@ -45,7 +47,7 @@ const memberOf = ({ spec }: Entry, place: ActorPlace): Member => ({
     ...(spec.keeper === undefined ? {} : { keeper: spec.keeper }),
   },
   spec,
-  metrics: new SharedArrayBuffer(metricsBytes()),
+  metrics: mappedMemory(metricsBytes()),
   ...(place.origin === undefined ? {} : { sinceMs: unixMs() }),
   state: 'starting',
   restarts: 0,

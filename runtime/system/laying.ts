@@ -1,5 +1,7 @@
 /** Creates the lanes that a system needs: those declared in `sends`, and the return lanes for answers. */
+
 import { laneBytes } from '#native/lanes/lane-memory.ts';
+import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { confirmationsBytes } from '../mailbox/confirmations.ts';
 import type { ActorSpec, LaneSettings } from '../spec.ts';
 import { type ActorPlace, nearestOf, resolve } from './directory.ts';
@@ -101,7 +103,7 @@ export const layLanes = (
   const links = [...pairs.values()].map(({ from, to, answersOnly, delivers }): Link => {
     const { depth, onFull } = specs[to]!.mailbox;
     const depthMax = Math.max(1, Math.floor(depth / (senders.get(to) ?? 1)));
-    const memory = new SharedArrayBuffer(laneBytes(settings.words));
+    const memory = mappedMemory(laneBytes(settings.words));
     const confirmed =
       delivers || answersOnly ? { confirmed: new SharedArrayBuffer(confirmationsBytes) } : {};
     return { from, to, memory, answersOnly, depthMax, onFull, ...confirmed };

@@ -3,7 +3,7 @@
  * by actors that learn of new addresses. They belong to the supervisor, so they survive the crash of either end.
  */
 import { giveUpMemory } from '#native/lanes/ballast.ts';
-import { laneView } from '#native/lanes/lane-memory.ts';
+import { laneView, residentBytes } from '#native/lanes/lane-memory.ts';
 import { KIND_MASK } from '#native/lanes/record.ts';
 import type { Register } from '#native/lanes/register.ts';
 import type { SlabArena } from '#native/lanes/slab.ts';
@@ -93,7 +93,7 @@ export class Links {
       if (!link.answersOnly) this.register.senders(link.to, -1);
       const lane = laneView(link.memory);
       if (lane.written() !== lane.cursor()) this.hasDropped = true;
-      giveUpMemory(link.memory);
+      giveUpMemory(link.memory, residentBytes(link.memory));
     }
     if (this.all.some(isOver)) this.all = this.all.filter((link) => !isOver(link));
     const registered = new Int32Array(this.services.memory);

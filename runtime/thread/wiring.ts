@@ -3,9 +3,11 @@
  * at its first message to an actor that was started later or whose address it has received. The sender writes at once, and the
  * receiver learns of the lane through the main thread.
  */
+
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { type Declaration, isDelivery } from '#native/lanes/fields.ts';
-import { laneBytes } from '#native/lanes/lane-memory.ts';
+import { laneBytes, residentBytes } from '#native/lanes/lane-memory.ts';
+import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { confirmationsBytes } from '../mailbox/confirmations.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Directory } from '../mailbox/services.ts';
@@ -89,7 +91,7 @@ export class Wiring implements Lanes {
     const link: Link = {
       ...{ from, to, onFull, answersOnly: declaration === undefined },
       id: known === undefined ? Math.random() : known.id,
-      memory: known?.memory ?? new SharedArrayBuffer(laneBytes(this.setup.laneWords)),
+      memory: known?.memory ?? mappedMemory(laneBytes(this.setup.laneWords)),
       depthMax: Math.max(1, Math.floor(depth / share)),
       ...(confirmed && { confirmed }),
     };
@@ -132,7 +134,7 @@ export class Wiring implements Lanes {
     }
     if (!hasNone) return false;
     const isOver = ({ from, to }: Link): boolean => actors.includes(from) || actors.includes(to);
-    for (const link of this.links) if (isOver(link)) giveUpMemory(link.memory);
+    for (const { memory } of this.links.filter(isOver)) giveUpMemory(memory, residentBytes(memory));
     this.links = this.links.filter((link) => !isOver(link));
     for (const actor of actors) this.unconfirmedIn.delete(actor);
     this.parted?.(actors);

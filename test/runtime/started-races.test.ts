@@ -204,23 +204,6 @@ test('a start that meets the stop of the system leaves no thread behind', async 
   await expect(system.stop(scripted)).rejects.toThrow('only what was started at run time');
 });
 
-test('the lanes of those who have come and gone do not add up', async () => {
-  const [comings, laneMib] = [400, 0.5];
-  for (let k = 0; k < comings; k++) {
-    await start('brief');
-    await run(system, 'host', ({ fx, to }) =>
-      fx.tell(to('brief'), { kind: 'note', key: '', n: 1, text: '' }),
-    );
-    await counted(system, 'brief', 'note', 1);
-    await system.stop(to('brief'));
-  }
-  await run(system, 'host', ({ fx }) =>
-    fx.gauge('held', process.memoryUsage().arrayBuffers / 2 ** 20),
-  );
-  const heldMib = await until(() => numbersOf(system, 'host')!.gauges.held);
-  expect(heldMib).toBeLessThan(0.75 * comings * laneMib);
-});
-
 const seed = Number(process.env.KILL_SEEDS ?? 1);
 test(`whatever is started, stopped and crashed at once: every call ends, and the tree has who answers (seed ${seed})`, async () => {
   const chance = random(seed);

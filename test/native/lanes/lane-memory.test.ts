@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { u32 } from '#native/lanes/fields.ts';
 import { Lane } from '#native/lanes/lane.ts';
-import { laneBytes } from '#native/lanes/lane-memory.ts';
+import { laneBytes, residentBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { HEADER_WORDS } from '#native/lanes/record.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';
@@ -46,5 +46,13 @@ test('the whole capacity is available, whatever has passed before', () => {
   for (let before = 0; before < 70; before++) {
     burst(before);
     expect(burst(Number.POSITIVE_INFINITY)).toBe(WORDS / RECORD_WORDS);
+  }
+});
+
+test('the estimate of resident memory follows the largest backlog so far', () => {
+  const { memory, burst, touchedBytes } = pair();
+  for (const size of [40, 40, 40, 900, 40, 40, 2000, 1]) {
+    burst(size);
+    expect(Math.floor((residentBytes(memory) - touchedBytes()) / 4096)).toBe(1);
   }
 });
