@@ -50,10 +50,9 @@ const countLane = (lane: Lanes, generations: Int32Array, found: Int32Array): boo
 
 const ATTEMPTS = 20;
 
-/** `lanes` may change between two sweeps. */
 export const openSweep = (
   arena: SlabArena,
-  lanes: readonly SharedArrayBuffer[],
+  lanes: () => readonly SharedArrayBuffer[],
   wakers: Wakers,
 ): Sweep => {
   const table = arenaTable(arena);
@@ -68,7 +67,7 @@ export const openSweep = (
   const references = (): Int32Array | undefined => {
     const found = new Int32Array(arena.count);
     const before = held();
-    for (const view of lanes.map(laneView)) {
+    for (const view of lanes().map(laneView)) {
       let tries = 0;
       while (!countLane(view, table.generations, found)) if (++tries > ATTEMPTS) return undefined;
     }

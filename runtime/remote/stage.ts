@@ -122,16 +122,16 @@ export class Stage {
   workOf(actor: number): number {
     if (this.isGone(actor)) return 0;
     let waiting = 0;
-    for (const { to, memory } of this.ground.wiring.links) {
-      if (to === actor) waiting += laneView(memory).depth();
+    for (const { memory } of this.ground.wiring.links.to(actor)) {
+      waiting += laneView(memory).depth();
     }
     return this.loadWith(actor, waiting);
   }
 
   /** Whether something that an actor here has written still waits for one of these stand-ins. */
   hasUnsent(actor: number, standIns: ReadonlyMap<number, Mailbox>): boolean {
-    return this.ground.wiring.links.some(({ from, to, memory }) => {
-      if (from !== actor || !standIns.has(to)) return false;
+    return this.ground.wiring.links.from(actor).some(({ to, memory }) => {
+      if (!standIns.has(to)) return false;
       const lane = laneView(memory);
       return lane.tail() !== lane.cursor();
     });

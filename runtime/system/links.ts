@@ -2,15 +2,15 @@
  * The lanes of a system, as the main thread knows them. They are created before the first start from each actor's `sends`, and later
  * by actors that learn of new addresses. They belong to the supervisor, so they survive the crash of either end.
  */
-import { giveUpMemory } from '#native/lanes/ballast.ts';
-import { laneView, residentBytes } from '#native/lanes/lane-memory.ts';
+import { laneView } from '#native/lanes/lane-memory.ts';
 import { KIND_MASK } from '#native/lanes/record.ts';
 import type { Register } from '#native/lanes/register.ts';
 import type { SlabArena } from '#native/lanes/slab.ts';
 import { openSweep, type Sweep } from '#native/lanes/sweep.ts';
 import type { Wakers } from '#native/lanes/wakers.ts';
-import { oncePer } from '#proto/once-per.ts';
+import type { ActorPlace } from './directory.ts';
 import type { Laid } from './laying.ts';
+import { LinkTable } from './link-table.ts';
 import type { Link, Sending, ServiceTable } from './thread.ts';
 
 /** Counts the unread records of a lane that are neither questions, answers nor deliveries. Nobody may read it meanwhile. */
@@ -21,43 +21,47 @@ const toldIn = ({ memory }: Link): number => {
   return count;
 };
 
-/** The list is replaced at each change, and metrics need the lanes of every actor. */
-const byReceiver = oncePer((all: readonly Link[]) => Map.groupBy(all, ({ to }) => to));
-
 export class Links {
-  all: readonly Link[] = [];
   services: ServiceTable = { memory: new SharedArrayBuffer(4), offers: [] };
   readonly sweep: Sweep;
   /** Lanes with unread messages have been dropped since the last sweep, and with them references to slabs. */
   hasDropped = false;
-  /** The memory of all lanes, for the sweep. */
-  private readonly memories: SharedArrayBuffer[] = [];
-
+  private table = new LinkTable();
   private readonly register: Register;
 
   constructor(arena: SlabArena, wakers: Wakers, register: Register) {
     this.register = register;
-    this.sweep = openSweep(arena, this.memories, wakers);
+    this.sweep = openSweep(arena, () => this.table.all().map((link) => link.memory), wakers);
   }
 
   lay({ links, services }: Laid): void {
     this.services = services;
-    this.all = links;
+    this.table = new LinkTable(links);
     for (const link of links) if (!link.answersOnly) this.register.senders(link.to, 1);
-    this.renew();
   }
 
   /** Whether all messages from these actors have been read, except those whose receiver has ended permanently. */
   isReadOf(actors: ReadonlySet<number>): boolean {
-    return this.all.every(({ from, to, memory }) => {
-      if (!actors.has(from) || this.register.life(to) === 'gone') return true;
-      const lane = laneView(memory);
-      return lane.tail() === lane.cursor();
-    });
+    return [...actors]
+      .flatMap((actor) => this.table.from(actor))
+      .every(({ to, memory }) => {
+        if (this.register.life(to) === 'gone') return true;
+        const lane = laneView(memory);
+        return lane.tail() === lane.cursor();
+      });
   }
 
   to(actor: number): readonly Link[] {
-    return byReceiver(this.all).get(actor) ?? [];
+    return this.table.to(actor);
+  }
+
+  /** The lanes of a thread's actors. Those to `least-loaded` pools are added, because their backlog is reported to other nodes. */
+  neededBy(thread: number, places: readonly ActorPlace[]): readonly Link[] {
+    return this.table.all().filter(({ from, to }) => {
+      const [sender, receiver] = [places[from]!, places[to]!];
+      const isOwn = sender.thread === thread || receiver.thread === thread;
+      return isOwn || receiver.pool?.route === 'least-loaded';
+    });
   }
 
   /** Counts the tells that an ended actor has left unread in its lanes. */
@@ -80,22 +84,16 @@ export class Links {
 
   /** Records a lane that an actor has created, or has upgraded to carry more than answers. */
   add(link: Link): void {
-    const others = this.all.filter(({ from, to }) => from !== link.from || to !== link.to);
-    this.all = [...others, link];
-    this.renew();
+    this.table.set(link);
   }
 
   /** Drops the lanes and services of actors that have ended permanently, so that their places can be reused. */
   drop(actors: ReadonlySet<number>): void {
-    const isOver = ({ from, to }: Link): boolean => actors.has(from) || actors.has(to);
-    for (const link of this.all) {
-      if (!isOver(link)) continue;
+    for (const link of this.table.drop(actors)) {
       if (!link.answersOnly) this.register.senders(link.to, -1);
       const lane = laneView(link.memory);
       if (lane.written() !== lane.cursor()) this.hasDropped = true;
-      giveUpMemory(link.memory, residentBytes(link.memory));
     }
-    if (this.all.some(isOver)) this.all = this.all.filter((link) => !isOver(link));
     const registered = new Int32Array(this.services.memory);
     const offers = this.services.offers.map((offer, k) => {
       if (!actors.has(offer.actor)) return offer;
@@ -103,10 +101,5 @@ export class Links {
       return { service: '', actor: -1 };
     });
     this.services = { ...this.services, offers };
-    this.renew();
-  }
-
-  private renew(): void {
-    this.memories.splice(0, this.memories.length, ...this.all.map((link) => link.memory));
   }
 }

@@ -251,10 +251,10 @@ export class Population {
   }
 
   /** Tells a new thread of the lanes and of the live traces. */
-  private connect({ control }: Thread): Promise<unknown> {
-    const taps = this.sightings.specs();
+  private connect({ control, index }: Thread): Promise<unknown> {
+    const [links, taps] = [this.links.neededBy(index, this.census.places), this.sightings.specs()];
     const told = taps.length > 0 ? [control.tap(taps)] : [];
-    return Promise.all([control.connect(this.links.all, this.links.services), ...told]);
+    return Promise.all([control.connect(links, this.links.services), ...told]);
   }
 
   /**

@@ -88,7 +88,7 @@ export class Vacancies {
     const { links, census } = population;
     const actors = placesOf(members);
     if (!links.isReadOf(actors)) return false;
-    // Drop the lanes first, because a thread that starts meanwhile receives all lanes but not the `part` call.
+    // Drop the lanes first, because a thread that starts meanwhile receives its lanes but not the `part` call.
     links.drop(actors);
     const answers = await tellAll(population.threads(), (control) => control.part([...actors]));
     if (answers.includes(false)) return false;

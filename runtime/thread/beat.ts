@@ -1,13 +1,14 @@
 /** A thread's answer to the watchdog's ping. */
 import { monotonicMs } from '#native/clock.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
-import type { Beat, Link } from '../system/thread.ts';
+import type { LinkTable } from '../system/link-table.ts';
+import type { Beat } from '../system/thread.ts';
 
 /** Returns the receiver or slab that an actor is blocked on, if any. */
-const suspensionOf = (mailbox: Mailbox, links: readonly Link[]): Beat['suspended'] => {
+const suspensionOf = (mailbox: Mailbox, links: LinkTable): Beat['suspended'] => {
   const lane = mailbox.held.first();
   if (lane === undefined) return [];
-  const link = links.find((l) => l.memory === lane.control.buffer);
+  const link = links.from(mailbox.index).find((l) => l.memory === lane.control.buffer);
   const on = lane.starved ? -1 : (link?.to ?? -1);
   return [{ actor: mailbox.index, on, forMs: performance.now() - mailbox.held.sinceMs }];
 };
@@ -15,7 +16,7 @@ const suspensionOf = (mailbox: Mailbox, links: readonly Link[]): Beat['suspended
 /** `longestMs` is the longest pass of the shell since the last beat. */
 export const beatOf = (
   open: readonly Mailbox[],
-  links: readonly Link[],
+  links: LinkTable,
   sentMs: number,
   longestMs: number,
 ): Beat => {

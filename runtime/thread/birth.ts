@@ -14,13 +14,14 @@ import { type OutLane, Routes } from '../mailbox/routes.ts';
 import type { Directory } from '../mailbox/services.ts';
 import { lanesOf } from '../mailbox/unheard.ts';
 import { loadsIn } from '../mailbox/work.ts';
+import type { LinkTable } from '../system/link-table.ts';
 import { addresseesOf, servicesOf } from '../system/sendings.ts';
 import type { Link, ThreadSetup } from '../system/thread.ts';
 import type { Loaded } from './loading.ts';
 import type { Machine } from './shell.ts';
 
 export type Lanes = {
-  readonly links: readonly Link[];
+  readonly links: LinkTable;
   readonly directory: Directory | undefined;
   /** Called with actors that this thread no longer refers to, before their places are freed. */
   parted?: (actors: readonly number[]) => void;
@@ -53,8 +54,7 @@ const outputOf = (ground: Ground, link: Link, lane = laneOf(ground, link)): OutL
 const outputsOf = (place: Birthplace, index: number, hand: Hand): Map<number, OutLane> => {
   const broken = hand.broken();
   const lanes = new Map<number, OutLane>();
-  for (const link of place.wiring.links) {
-    if (link.from !== index) continue;
+  for (const link of place.wiring.links.from(index)) {
     const out = outputOf(place, link);
     out.lane.resume(broken);
     lanes.set(link.to, out);
@@ -107,7 +107,7 @@ export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {
   const { resident, actor, metrics } = loaded;
   const { index, config, module, stashMax, attempts } = resident;
   const { path } = setup.places[index]!;
-  const received = wiring.links.filter((link) => link.to === index);
+  const received = wiring.links.to(index);
   const hand = new Hand(setup.hands, index, attempts);
   hand.ownStep(false); // The previous incarnation may have died with this flag set.
   const routes = routesOf(place, loaded, hand);

@@ -4,15 +4,15 @@
  * receiver learns of the lane through the main thread.
  */
 
-import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { type Declaration, isDelivery } from '#native/lanes/fields.ts';
-import { laneBytes, residentBytes } from '#native/lanes/lane-memory.ts';
+import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { confirmationsBytes } from '../mailbox/confirmations.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Directory } from '../mailbox/services.ts';
 import { lanesOf } from '../mailbox/unheard.ts';
 import type { ActorPlace } from '../system/directory.ts';
+import { LinkTable } from '../system/link-table.ts';
 import type { Link, ServiceTable, ThreadSetup } from '../system/thread.ts';
 import { attachInput, type Lanes } from './birth.ts';
 import type { Machine } from './shell.ts';
@@ -33,7 +33,7 @@ const partFrom = (mailbox: Mailbox, actors: readonly number[]): boolean => {
 };
 
 export class Wiring implements Lanes {
-  links: readonly Link[] = [];
+  links = new LinkTable();
   directory: Directory | undefined;
   parted?: (actors: readonly number[]) => void;
   private readonly setup: ThreadSetup;
@@ -51,7 +51,7 @@ export class Wiring implements Lanes {
   }
 
   connect(links: readonly Link[], table: ServiceTable): void {
-    this.links = links;
+    this.links = new LinkTable(links);
     this.table = table;
     const { register, wakers } = this.machine;
     const { places } = this.setup;
@@ -68,7 +68,7 @@ export class Wiring implements Lanes {
   }
 
   to(actor: number): readonly Link[] {
-    return this.links.filter((link) => link.to === actor);
+    return this.links.to(actor);
   }
 
   admit(places: readonly ActorPlace[], mailboxes: Iterable<Mailbox>): void {
@@ -81,7 +81,7 @@ export class Wiring implements Lanes {
   }
 
   lay(from: number, to: number, declaration: Declaration | undefined): Link {
-    const known = this.links.find((link) => link.from === from && link.to === to);
+    const known = this.links.between(from, to);
     const { depth, onFull } = this.setup.places[to]!.mailbox ?? MAILBOX;
     const delivers = declaration === undefined || Object.values(declaration).some(isDelivery);
     const fresh = delivers ? new SharedArrayBuffer(confirmationsBytes) : undefined;
@@ -95,7 +95,7 @@ export class Wiring implements Lanes {
       depthMax: Math.max(1, Math.floor(depth / share)),
       ...(confirmed && { confirmed }),
     };
-    this.replace(link);
+    this.links.set(link);
     this.tell(link);
     return link;
   }
@@ -103,7 +103,7 @@ export class Wiring implements Lanes {
   /** `mailbox` is the receiver, if it runs. */
   attach(given: Link, mailbox: Mailbox | undefined): void {
     const link = this.asKnown(given);
-    this.replace(link);
+    this.links.set(link);
     if (mailbox !== undefined) {
       const { machine, setup } = this;
       attachInput({ machine, setup }, mailbox, link);
@@ -133,9 +133,7 @@ export class Wiring implements Lanes {
       if (!partFrom(mailbox, actors)) hasNone = false;
     }
     if (!hasNone) return false;
-    const isOver = ({ from, to }: Link): boolean => actors.includes(from) || actors.includes(to);
-    for (const { memory } of this.links.filter(isOver)) giveUpMemory(memory, residentBytes(memory));
-    this.links = this.links.filter((link) => !isOver(link));
+    this.links.drop(actors);
     for (const actor of actors) this.unconfirmedIn.delete(actor);
     this.parted?.(actors);
     return true;
@@ -146,14 +144,8 @@ export class Wiring implements Lanes {
    * arrives again when it is upgraded to carry more than answers, or when it was created on this thread.
    */
   private asKnown(link: Link): Link {
-    const { from, to, id } = link;
-    const known = this.links.find((one) => one.from === from && one.to === to && one.id === id);
-    if (known === undefined) return link;
+    const known = this.links.between(link.from, link.to);
+    if (known === undefined || known.id !== link.id) return link;
     return link.answersOnly ? known : { ...link, memory: known.memory };
-  }
-
-  private replace(link: Link): void {
-    const others = this.links.filter(({ from, to }) => from !== link.from || to !== link.to);
-    this.links = [...others, link];
   }
 }

@@ -178,13 +178,13 @@ test('a thread that begins while a place is freed gets no lane to that place', a
   await counted(system, 'brief', 'note', 1);
   const { isReadOf } = Links.prototype;
   let left: readonly unknown[] | undefined;
-  // A new thread is given all lanes, and hears nothing of what the others have just been told.
+  // A new thread is given its lanes, and hears nothing of what the others have just been told.
   const spy = vi.spyOn(Links.prototype, 'isReadOf').mockImplementation(function (
     this: Links,
     actors,
   ) {
     queueMicrotask(() => {
-      left = this.all.filter(({ to }) => actors.has(to));
+      left = [...actors].flatMap((actor) => this.to(actor));
     });
     return isReadOf.call(this, actors);
   });

@@ -29,7 +29,7 @@ test(`either end killed at random moments: at most the message in hand is lost, 
   const log = new SharedArrayBuffer(64);
   const counts = new Int32Array(log);
   counts[3] = -1;
-  const sweep = openSweep(arena, [lane], openWakers(wakers));
+  const sweep = openSweep(arena, () => [lane], openWakers(wakers));
   const data = { wakers, arena, lane, log };
   const roles = ['producer', 'consumer'];
   const ends = [await spawn('producer', data), await spawn('consumer', data)];

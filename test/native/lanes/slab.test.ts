@@ -53,7 +53,7 @@ const scene = () => {
   };
   const resume = (k: number): void => new Lane(memories[k]!, ends(k), wakers, sender).resume();
   const refs = (): number[] => [...arenaTable(arena).refs];
-  const sweep = openSweep(arena, memories, wakers);
+  const sweep = openSweep(arena, () => memories, wakers);
   return { sender, pools, send, publish, resume, receive, drop, refs, sweep, wakers };
 };
 const rows = new Uint8Array(SLAB).fill(9);
