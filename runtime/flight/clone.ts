@@ -45,7 +45,7 @@ export const setOwn = (object: Record<string, unknown>, key: string, value: unkn
   }
 };
 
-const isPlain = (value: object): boolean => {
+export const isPlain = (value: object): boolean => {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || prototype === Object.prototype;
 };

@@ -8,6 +8,7 @@
 import type { Actor } from '../actor.ts';
 import type { Message } from '../mailbox/message.ts';
 import { recorder } from '../recorder.ts';
+import { FlightBudget, type Tape } from './budget.ts';
 import { cloneState, hidesState, type Uncloneable } from './clone.ts';
 
 const LIMITS = { valuesMax: 100_000, bytesMax: 4 << 20 };
@@ -41,8 +42,9 @@ const phaseOf = (message: Message): Phase =>
 /** The time before which no large state may be copied. */
 export type LargeCopies = { notBeforeMs: number };
 const ofThisThread: LargeCopies = { notBeforeMs: 0 };
+const budget = new FlightBudget();
 
-export class FlightRecorder {
+export class FlightRecorder implements Tape {
   declare private readonly actor: Actor;
   declare private readonly config: unknown;
   declare private readonly capacity: number;
@@ -111,7 +113,39 @@ export class FlightRecorder {
 
   /** The steps that follow run at this Unix time. */
   time(atMs: number): void {
-    if (atMs !== this.atMs) this.tick(atMs);
+    if (atMs !== this.atMs) this.advance(atMs);
+  }
+
+  private advance(atMs: number): void {
+    this.tick(atMs);
+    if (this.capacity > 0) budget.use(this, atMs);
+  }
+
+  /** Called after the last step. */
+  close(): void {
+    budget.leave(this);
+  }
+
+  range(): readonly [first: number, end: number] {
+    return [Math.max(0, this.earlier - this.capacity), this.total];
+  }
+
+  messageAt(index: number): Message {
+    return this.pageOf(index)[index & this.pageMask]!;
+  }
+
+  /** The message cannot be run again, so the state is copied before the next one, if possible. */
+  erase(index: number): void {
+    if (index < this.range()[0]) return;
+    const erased = { kind: this.messageAt(index).kind, fields: 'not kept, to save memory' };
+    this.pageOf(index)[index & this.pageMask] = erased;
+    if (index < this.base) return;
+    this.isBroken = true;
+    this.pass();
+  }
+
+  private pageOf(index: number): Message[] {
+    return this.pages[Math.floor(index / (this.pageMask + 1)) % this.pages.length]!;
   }
 
   /** Keeps the message of the next step. */
@@ -168,13 +202,10 @@ export class FlightRecorder {
   kept(): Kept[] {
     this.tick(this.atMs);
     const count = Math.min(this.total, this.capacity);
-    const size = this.pageMask + 1;
     return Array.from({ length: count }, (_, k) => {
       const index = this.total - count + k;
-      const page = Math.floor(index / size) % this.pages.length;
-      const at = index & this.pageMask;
-      const message = this.pages[page]![at]!;
-      return { phase: phaseOf(message), message, atMs: this.times[page * size + at]! };
+      const message = this.messageAt(index);
+      return { phase: phaseOf(message), message, atMs: this.times[index % this.times.length]! };
     });
   }
 

@@ -163,6 +163,7 @@ export class Mailbox implements ActorContext {
   refresh(state: unknown): void {
     this.state = state;
     this.kind = '';
+    this.flight.close();
     this.flight = new FlightRecorder(this.actor, this.config, this.host.flightMessages);
   }
 
@@ -283,6 +284,7 @@ export class Mailbox implements ActorContext {
 
   close(hasCrashed = false): void {
     this.closed = true;
+    this.flight.close();
     this.host.program.ended(this, hasCrashed);
     this.timers.clear();
     this.watches.clear();
