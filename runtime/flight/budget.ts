@@ -3,7 +3,7 @@
  * 32 uploads to each of a few actors would exceed those. Messages are weighed in bulk, so most of a fast stream never is.
  */
 import type { Message } from '../mailbox/message.ts';
-import { LARGE_BYTES, messageSize } from './message-size.ts';
+import { LARGE_BYTES, messageSize } from '../mailbox/message-size.ts';
 
 const BYTES_MAX = 16 << 20;
 const REVIEW_MS = 10;
@@ -65,8 +65,7 @@ export class FlightBudget {
     const [first, end] = tape.range();
     while ((account.large[0]?.index ?? first) < first) this.shift(tape, account);
     for (let index = Math.max(first, account.next); index < end; index++) {
-      // Whole numbers of moderate size keep the sums exact.
-      const bytes = Math.min(2 * BYTES_MAX, Math.ceil(messageSize(tape.messageAt(index))));
+      const bytes = messageSize(tape.messageAt(index));
       if (bytes < LARGE_BYTES) continue;
       account.large.push({ index, bytes });
       account.bytes += bytes;

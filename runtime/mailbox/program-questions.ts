@@ -18,6 +18,9 @@ export const PROGRAM = -1;
 
 export type ProgramOutcome = Result<object, AskFailure>;
 
+/** `deadlineMs` is the time remaining for the answer. `begun` sends the main thread a reply. */
+export type Question = [message: Message, deadlineMs: number, begun?: () => void];
+
 type Callee = ActorContext & { readonly protocol: Protocol };
 
 type Open = {
@@ -109,8 +112,7 @@ export class ProgramQuestions {
     }
   }
 
-  /** `deadlineMs` is the time remaining for the answer. */
-  ask(actor: Callee, message: Message, deadlineMs: number): Promise<ProgramOutcome> {
+  ask(actor: Callee, ...[message, deadlineMs, begun]: Question): Promise<ProgramOutcome> {
     const kind = actor.protocol.kindOf.get(message.kind);
     if (kind === undefined) return Promise.resolve(err('no-such-actor'));
     const ask = this.next++;
@@ -134,6 +136,11 @@ export class ProgramQuestions {
         trace: undefined,
         cause: CAUSE.message,
         asked,
+        begun: () => {
+          if (begun === undefined) return;
+          this.replying();
+          begun();
+        },
       });
     });
   }

@@ -380,7 +380,7 @@ export class Population {
   }
 
   private setupOf(thread: number): ThreadSetup {
-    const { node, spinUs = SPIN_US } = this.spec;
+    const { node, nodes, offHeapMb, spinUs = SPIN_US } = this.spec;
     return {
       ...this.memory,
       thread,
@@ -388,11 +388,9 @@ export class Population {
       flightMessages: this.spec.flightMessages ?? FLIGHT_MESSAGES,
       seed: [...crypto.getRandomValues(new Int32Array(4))] as unknown as Seed,
       cores: availableParallelism(),
-      spinUs,
+      ...{ node, nodes, offHeapMb, spinUs },
       places: this.census.places,
-      node,
       nice: Math.min(NICE_MAX, ...this.residents(thread).map(({ spec }) => spec.nice ?? 0)),
-      nodes: this.spec.nodes,
       laneWords: (this.spec.lanes ?? LANE_DEFAULTS).words,
       residents: settledOf(this.residents(thread)).map((m) => residentOf(m, node.dataDir)),
     };

@@ -14,6 +14,7 @@ import type { Member } from './member.ts';
 import type { Misfits } from './misfits.ts';
 import type { Population } from './population.ts';
 import type { ProgramTells } from './program-tells.ts';
+import type { Outgoing } from './program-window.ts';
 import type { Thread } from './threads.ts';
 
 export type ProgramCalls = {
@@ -52,10 +53,10 @@ const openCalls = () => {
   };
   const call = (
     thread: Thread,
-    actor: number,
-    message: Message,
+    question: Outgoing,
     deadlineMs: number,
   ): Promise<ProgramOutcome> => {
+    const { actor } = question;
     if (open.size >= OPEN_MAX) return Promise.resolve(err('mailbox-full'));
     return new Promise((done) => {
       const end = (outcome: ProgramOutcome): void => {
@@ -72,7 +73,7 @@ const openCalls = () => {
       open.add(one);
       counts[actor] = (counts[actor] ?? 0) + 1;
       looking ??= setInterval(look, LOOK_MS);
-      thread.program.ask(actor, message, deadlineMs).then(end, () => {
+      thread.program.ask(question, deadlineMs).then(end, () => {
         end(err('target-restarted'));
       });
     });
@@ -156,7 +157,7 @@ export const programCalls = (
         const thread = population.thread(member);
         if (thread === undefined) return err('target-restarted');
         tells.update(member); // Earlier tells must reach a new thread first.
-        return call(thread, member.place.index, fields, Number(deadlineMs));
+        return call(thread, tells.outgoing(member, fields), Number(deadlineMs));
       });
       const outcome = await (asked.length === 1 ? asked[0]! : firstOf(asked));
       if (!outcome.ok) return outcome;

@@ -3,21 +3,27 @@
  * does. The actor writes its number into shared memory before that step, so none is handled twice.
  */
 import type { Message } from '../mailbox/message.ts';
+import { messageSize } from '../mailbox/message-size.ts';
 import { Queue } from '../mailbox/queue.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
+import { BACKLOG_BYTES_MAX, type Outgoing } from './program-window.ts';
 import { isAlive } from './stopping.ts';
 import type { Thread } from './threads.ts';
 
 /** The limit on waiting tells per actor, including those that do not fit into its mailbox. */
 const WAITING_MAX = 65_536;
+/** With backpressure, callers also wait while the backlog is larger than this. */
+const MAILBOX_BYTES = 256 << 20;
 /** The interval for checking whether actors with waiting tells have got a new thread or have ended. */
 const LOOK_MS = 20;
 
-type Told = { readonly n: number; readonly message: Message };
+type Told = { readonly n: number; readonly outgoing: Outgoing };
 
 type Backlog = {
   readonly told: Queue<Told>;
+  /** The size of these messages. */
+  bytes: number;
   /** Callers that wait for room. Their messages are the last ones in `told`. */
   readonly waiting: Queue<(isTaken: boolean) => void>;
   /** The thread to which all of these messages have been sent. */
@@ -25,6 +31,12 @@ type Backlog = {
   /** Set by a shutdown, which waits until no more of these messages will be read. */
   awaited?: PromiseWithResolvers<void>;
 };
+
+/** How many of the newest messages keep their callers waiting. */
+const beyondRoom = ({ spec: { mailbox } }: Member, { told, bytes }: Backlog): number =>
+  bytes > MAILBOX_BYTES && mailbox.onFull === 'backpressure'
+    ? told.length
+    : Math.max(0, told.length - mailbox.depth);
 
 export class ProgramTells {
   private readonly population: Population;
@@ -46,10 +58,17 @@ export class ProgramTells {
     const { depth, onFull } = member.spec.mailbox;
     const { told, waiting } = backlog;
     if (told.length >= (onFull === 'backpressure' ? WAITING_MAX : depth)) return false;
-    const one = { n: this.next++, message };
+    if (backlog.bytes >= BACKLOG_BYTES_MAX) return false;
+    const one = { n: this.next++, outgoing: this.outgoing(member, message) };
+    backlog.bytes += one.outgoing.bytes;
     told.push(one);
     this.send(member, backlog, one);
-    return told.length <= depth || new Promise((done) => waiting.push(done));
+    return beyondRoom(member, backlog) === 0 || new Promise((done) => waiting.push(done));
+  }
+
+  outgoing(member: Member, message: Message): Outgoing {
+    const hasEnded = (): boolean => this.population.hasEnded(member);
+    return { actor: member.place.index, message, bytes: messageSize(message), hasEnded };
   }
 
   /** The number of tells that wait for this actor. */
@@ -80,11 +99,14 @@ export class ProgramTells {
     const { population } = this;
     const { told, waiting } = backlog;
     const begun = population.toldUpTo(member);
-    while (told.length > 0 && told.peek()!.n <= begun) told.shift();
-    const beyond = Math.max(0, told.length - member.spec.mailbox.depth);
+    while (told.length > 0 && told.peek()!.n <= begun) backlog.bytes -= told.shift().outgoing.bytes;
+    const beyond = beyondRoom(member, backlog);
     while (waiting.length > beyond) waiting.shift()(true);
     const hasEnded = population.hasEnded(member);
-    if (hasEnded) this.unread(member, told.length - waiting.length);
+    if (hasEnded) {
+      this.unread(member, told.length - waiting.length);
+      backlog.thread?.program.pump(member.place.index);
+    }
     if (hasEnded || told.length === 0) return this.close(member, backlog);
     if (!isAlive(member)) backlog.awaited?.resolve();
     const thread = population.thread(member);
@@ -97,17 +119,17 @@ export class ProgramTells {
     }
   }
 
-  private send(member: Member, { thread }: Backlog, { n, message }: Told): void {
+  private send(member: Member, { thread }: Backlog, { n, outgoing }: Told): void {
     const update = (): void => this.update(member);
     // If the thread ends first, the message is resent to its replacement.
-    void thread?.program.tell(member.place.index, message, n).then(update, update);
+    void thread?.program.tell(outgoing, n).then(update, update);
   }
 
   private backlogOf(member: Member): Backlog {
     const known = this.backlogs.get(member);
     if (known !== undefined) return known;
     const thread = this.population.thread(member);
-    const backlog: Backlog = { told: new Queue(), waiting: new Queue(), thread };
+    const backlog: Backlog = { told: new Queue(), bytes: 0, waiting: new Queue(), thread };
     this.backlogs.set(member, backlog);
     this.looking ??= setInterval(() => {
       for (const one of this.backlogs.keys()) this.update(one);

@@ -89,6 +89,7 @@ export type ThreadSetup = {
   readonly arena: SlabArena;
   readonly sight: SightMemory;
   readonly flightMessages: number;
+  readonly offHeapMb?: number | undefined;
   /** See ActorSpec. */
   readonly nice: number;
   /** By index. It changes when actors come and go at run time. */

@@ -22,8 +22,9 @@ import { heapLimits } from '../thread/heaps.ts';
 import { crashReason } from '../thread/host.ts';
 import { withDeadline } from '../thread/port.ts';
 import { onPosts } from '../thread/posts.ts';
-import { callProgramPort, type ProgramPort } from '../thread/program-port.ts';
+import { callProgramPort } from '../thread/program-port.ts';
 import { asError, errorTexts, thrownText } from './as-error.ts';
+import { ProgramWindow } from './program-window.ts';
 import type { MainControl, Remote, ThreadControl, ThreadEvent, ThreadSetup } from './thread.ts';
 import { firstStack } from './whereabouts.ts';
 
@@ -55,7 +56,7 @@ export type ThreadExit = {
 export type Thread = {
   readonly index: number;
   readonly control: Remote<ThreadControl>;
-  readonly program: ProgramPort;
+  readonly program: ProgramWindow;
   readonly alive: () => boolean;
   /** The `error` of its exit, once it has ended. */
   readonly cause: () => string;
@@ -255,7 +256,7 @@ export const spawnThread = (
   const thread: Thread = {
     index: setup.thread,
     control: remote,
-    program: callProgramPort(control, posted),
+    program: new ProgramWindow(callProgramPort(control, posted), setup.offHeapMb),
     alive: () => alive,
     cause: () => failure.error,
     native: isNative,

@@ -8,34 +8,50 @@ import type { Message } from '../mailbox/message.ts';
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 
 export type ProgramPort = {
-  /** A question of the program for an actor. Resolves to the answer. */
-  ask(actor: number, message: Message, deadlineMs: number): Promise<ProgramOutcome>;
+  /** A question of the program for an actor. Resolves to the answer. `begun` is called if its step begins. */
+  ask(
+    actor: number,
+    message: Message,
+    deadlineMs: number,
+    begun?: () => void,
+  ): Promise<ProgramOutcome>;
   /** Passes on the program's `n`th tell. Resolves when its step has begun. */
   tell(actor: number, message: Message, n: number): Promise<void>;
 };
 
-type Call = [id: number, verb: keyof ProgramPort, ...Parameters<ProgramPort['tell']>];
-type Reply = readonly [id: number, value: unknown];
+type Call = [
+  id: number,
+  verb: keyof ProgramPort,
+  ...Parameters<ProgramPort['tell']>,
+  reportsBegin: boolean,
+];
+/** A reply without a value reports that the step has begun. */
+type Reply = readonly [id: number, value?: unknown];
+type Open = { readonly resolve: (value: never) => void; readonly begun: (() => void) | undefined };
 
 /** The main thread's end. `posted` is called after each message. Calls to a thread that ends never settle. */
 export const callProgramPort = (port: MessagePort, posted: () => void): ProgramPort => {
-  const open = new Map<number, (value: never) => void>();
+  const open = new Map<number, Open>();
   let next = 0;
   port.on('message', (replies: unknown) => {
     if (!Array.isArray(replies)) return;
-    for (const [id, value] of replies as Reply[]) {
-      open.get(id)!(value as never);
-      open.delete(id);
+    for (const reply of replies as Reply[]) {
+      const [id, value] = reply;
+      if (reply.length === 1) open.get(id)?.begun?.();
+      else {
+        open.get(id)!.resolve(value as never);
+        open.delete(id);
+      }
     }
   });
   port.once('close', () => open.clear());
   const calling =
     <T>(verb: keyof ProgramPort) =>
-    (actor: number, message: Message, last: number): Promise<T> =>
+    (actor: number, message: Message, last: number, begun?: () => void): Promise<T> =>
       new Promise((resolve) => {
-        port.postMessage([next, verb, actor, message, last] satisfies Call);
+        port.postMessage([next, verb, actor, message, last, begun !== undefined] satisfies Call);
         posted();
-        open.set(next++, resolve);
+        open.set(next++, { resolve, begun });
       });
   return { ask: calling('ask'), tell: calling('tell') };
 };
@@ -48,11 +64,13 @@ export const serveProgramPort = (
 ): void => {
   const ready: Reply[] = [];
   const flush = (): void => post(ready.splice(0));
+  const reply = (one: Reply): void => {
+    if (ready.push(one) === 1) queueMicrotask(flush);
+  };
   port.on('message', (call: unknown) => {
     if (!Array.isArray(call)) return;
-    const [id, verb, actor, message, last] = call as Call;
-    void thread[verb](actor, message, last).then((value) => {
-      if (ready.push([id, value]) === 1) queueMicrotask(flush);
-    });
+    const [id, verb, actor, message, last, reportsBegin] = call as Call;
+    const begun = reportsBegin ? () => reply([id]) : undefined;
+    void thread[verb](actor, message, last, begun).then((value) => reply([id, value]));
   });
 };

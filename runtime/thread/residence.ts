@@ -19,7 +19,7 @@ import { cutShort, takeBack } from '../mailbox/fall.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
-import type { ProgramOutcome } from '../mailbox/program-questions.ts';
+import type { ProgramOutcome, Question } from '../mailbox/program-questions.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import type {
   Beat,
@@ -228,9 +228,9 @@ export class Residence implements ThreadControl {
     this.shell.soon();
   }
 
-  async ask(actor: number, message: Message, deadlineMs: number): Promise<ProgramOutcome> {
+  async ask(actor: number, ...question: Question): Promise<ProgramOutcome> {
     const mailbox = this.mailboxes.get(actor);
-    return mailbox ? this.host.program.ask(mailbox, message, deadlineMs) : err('target-restarted');
+    return mailbox ? this.host.program.ask(mailbox, ...question) : err('target-restarted');
   }
 
   tell(actor: number, message: Message, n: number): Promise<void> {

@@ -1,8 +1,8 @@
 /** What crash reports keep of large messages is bounded for a whole thread. */
 import fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
-import { messageSize } from '#runtime/flight/message-size.ts';
 import { FlightRecorder } from '#runtime/flight/recorder.ts';
+import { messageSize } from '#runtime/mailbox/message-size.ts';
 import { recorder } from '#runtime/recorder.ts';
 import fragile from './fixtures/fragile.ts';
 

@@ -1,5 +1,5 @@
 /** Estimates how much memory a message keeps alive. */
-import { isPlain } from './clone.ts';
+import { isPlain } from '../flight/clone.ts';
 
 /** Smaller messages are limited by their number alone. */
 export const LARGE_BYTES = 1024;
@@ -48,10 +48,10 @@ const sizeOf = (value: unknown, depth: number, walk: Walk): number => {
   return sizeOfItems(fields, fields.length, depth, walk);
 };
 
-/** In bytes. */
+/** A whole number of bytes, and never so many that sums of them become inexact. */
 export const messageSize = (message: object): number => {
   try {
-    return sizeOf(message, 0, { visits: 0 });
+    return Math.min(2 ** 30, Math.ceil(sizeOf(message, 0, { visits: 0 })));
   } catch {
     return 0; // A getter has thrown, which must not crash the actor whose turn it happens to be.
   }
