@@ -195,8 +195,7 @@ export class Mailbox implements ActorContext {
 
   /** True if reading from lanes must stop: a queued message has priority, the actor may not take a step, or its inputs are paused. */
   get interrupted(): boolean {
-    const { held, ending, local, inputs } = this;
-    return held.length > 0 || ending !== undefined || local.ahead > 0 || inputs.length === 0;
+    return this.halted || this.local.ahead > 0 || this.inputs.length === 0;
   }
 
   /** The actor may take no step now. */

@@ -31,11 +31,14 @@ const HANDSHAKE_MS = 10_000;
 const TLS = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
 /** At most this many send buffers of KEPT_BYTES each are kept for reuse. */
 const KEPT_MAX = 2;
+const CONGESTED_BYTES = 16 << 20;
 const MEETING_BOUNDS = { frameBytesMax: 1024, queueFramesMax: 64, queueBytesMax: 1 << 16 };
 
 export type ChannelSettings = NetworkSettings & {
   /** Called after all received frames have been passed to `onFrame`. */
   readonly onRead: () => void;
+  /** Called with true when much data waits to be sent to a peer, and with false when none does any more. */
+  readonly onCongested?: (peer: string, isCongested: boolean) => void;
   /** Tests supply an unreachable door, or none. */
   readonly openDoor?: (callers: Callers) => Promise<Door | undefined>;
 };
@@ -189,6 +192,7 @@ class Channel {
       settings.onRead();
       giveBack(bytes);
     });
+    socket.on('drain', () => settings.onCongested?.(peer.id, false));
     socket.on('close', () => {
       if (this.socket === socket) this.lose();
     });
@@ -199,6 +203,7 @@ class Channel {
     if (this.socket === undefined) return;
     this.socket.destroy();
     this.socket = undefined;
+    this.settings.onCongested?.(this.peer.id, false);
     this.settings.onPeer(this.peer.id, false);
   }
 
@@ -210,6 +215,7 @@ class Channel {
     socket.write(framedIn(memory, frame), () => {
       if (spare.length < KEPT_MAX) spare.push(memory);
     });
+    if (socket.writableLength > CONGESTED_BYTES) this.settings.onCongested?.(this.peer.id, true);
   }
 
   /** Sends a heartbeat on both connections. */

@@ -18,7 +18,8 @@ export const freeAnswersOf = (mailbox: Mailbox): PausedAnswers => ({
   read: () => {
     if (mailbox.local.ahead > 0) return; // What was moved out of the lanes is older.
     for (const lane of lanesOf(mailbox.inputs)) {
-      while (beginsWithAnswer(lane)) mailbox.steps.fromLane(lane, 1, mailbox.atMs);
+      while (!mailbox.suspended && beginsWithAnswer(lane))
+        mailbox.steps.fromLane(lane, 1, mailbox.atMs);
       lane.release();
     }
   },

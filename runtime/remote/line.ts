@@ -15,6 +15,7 @@ import { type Compare, leadOf } from './disagreements.ts';
 import { KEPT_BYTES } from './frames.ts';
 import { Guests } from './guests.ts';
 import { type Hello, helloOf, newSession } from './hello.ts';
+import { LargeAnswers } from './large-answers.ts';
 import { Leftovers } from './leftovers.ts';
 import { Loads } from './loads.ts';
 import { LAYOUT, RECORDS_BYTES_MAX } from './records.ts';
@@ -72,6 +73,7 @@ export class Line implements Way, Outbox {
   private readonly leftovers: Leftovers;
   private readonly loads: Loads;
   private readonly guests: Guests;
+  readonly answers: LargeAnswers;
   readonly travellers: Travellers;
   private readonly leave = (): void => this.flush();
   private readonly frame = new Uint8Array(KEPT_BYTES);
@@ -89,6 +91,7 @@ export class Line implements Way, Outbox {
     this.compare = compare;
     this.roster = new Roster(name, stage, []);
     this.leftovers = new Leftovers(stage);
+    this.answers = new LargeAnswers(name, stage);
     this.loads = new Loads(stage, (item) => this.send(item));
     this.guests = new Guests(name, stage, this);
     this.travellers = new Travellers(stage, (item) => this.send(item));
@@ -203,6 +206,7 @@ export class Line implements Way, Outbox {
     const program = this.isRefused ? -1 : this.stage.programOf(this.name);
     for (const [index, mailbox] of this.mailboxes) {
       this.debts.forget(index);
+      this.answers.forget(index);
       if (index === program) this.leftovers.passOn(mailbox);
       else this.leftovers.drop(mailbox);
     }
@@ -231,6 +235,7 @@ export class Line implements Way, Outbox {
       const unconfirmed = mailbox.deliveries.unconfirmed();
       this.mailboxes.delete(index);
       this.stage.fall(index, REASONS[kind] ?? 'crash', isGone);
+      if (isGone) this.answers.forget(index);
       if (isGone) return this.debts.forget(index);
       this.rise(index, this.standIns.get(index));
       const next = this.mailboxes.get(index)!;
@@ -268,13 +273,8 @@ export class Line implements Way, Outbox {
       case 'ask':
       case 'deliver':
         return mailbox.own({ message: { kind: '\0say', item, to } as Message, trace, cause });
-      default: {
-        const heard = item.to >= FIRST_GUEST ? item : { ...item, to };
-        return mailbox.own({
-          ...{ trace, cause: CAUSE.answer },
-          message: { kind: '\0heard', item: heard } as Message,
-        });
-      }
+      default:
+        return this.answers.heard(item.to >= FIRST_GUEST ? item : { ...item, to }, mailbox);
     }
   }
 
@@ -301,8 +301,10 @@ export class Line implements Way, Outbox {
     if (costs > 0) {
       this.loads.sent(item);
       if (!this.debts.spend(item, costs)) this.stage.ignore(this.mailboxes.get(item.to)!);
-    } else if (item.what === 'answer') this.debts.answer(item);
-    else this.post(item);
+    } else if (item.what === 'answer') {
+      this.debts.answer(item);
+      this.answers.sent(item, this.mailboxes.get(item.to));
+    } else this.post(item);
   }
 
   private post(item: Item): void {

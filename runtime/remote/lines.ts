@@ -87,6 +87,7 @@ export const openLines = async (
       return true;
     },
     onRead: () => stage.handle(),
+    onCongested: (name, isCongested) => lines.get(name)!.answers.congested(isCongested),
     onPeer: (name, isConnected) => lines.get(name)!.connected(isConnected),
     onDropped: (who, reason, stranger) => {
       const crowd = `connections from ${who} are refused: too many are not authenticated yet`;

@@ -32,6 +32,8 @@ export type Ground = Birthplace & {
 export const NOW = Promise.resolve();
 
 export class Stage {
+  /** The size of the large answers from all nodes that wait for their askers (large-answers.ts). */
+  answerBytes = 0;
   private readonly ground: Ground;
   /** The messages of the actors that run on this node. */
   private readonly declarations: ReadonlyMap<number, Declaration>;
@@ -307,6 +309,17 @@ export class Stage {
     mailbox.asking.paused = undefined;
     this.ground.host.program.queues.attach(mailbox);
     this.ground.shell.soon();
+  }
+
+  resume(mailbox: Mailbox): void {
+    mailbox.suspended = false;
+    this.ground.shell.pollSet.activate(mailbox);
+    this.ground.shell.soon();
+  }
+
+  /** The rest of the thread's limit is left for frames and garbage. */
+  get answerBytesMax(): number {
+    return 0.7 * (this.ground.setup.offHeapMb ?? Number.POSITIVE_INFINITY) * 2 ** 20;
   }
 
   log(level: LogLevel, text: string): void {

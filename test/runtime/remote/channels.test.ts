@@ -30,6 +30,7 @@ const frames: Uint8Array[] = [];
 const views: Uint8Array[] = [];
 /** How many there were each time that all of those which had arrived were read. */
 const read: number[] = [];
+const congested = new Map<string, boolean>();
 const dropped: string[] = [];
 const opened: Awaited<ReturnType<typeof openChannels>>[] = [];
 let awayPort = 0;
@@ -76,6 +77,7 @@ const open = async (name: string, seed: Uint8Array, port: number, other: Uint8Ar
       onRead: () => void read.push(frames.length),
       onPeer: (_, isUp) => events.push(`${name} ${isUp ? 'up' : 'down'}`),
       onDropped: (_, reason) => dropped.push(reason),
+      onCongested: (_, isSo) => void congested.set(name, isSo),
     }),
   );
 const counted = (event: string): number => events.filter((one) => one === event).length;
@@ -99,6 +101,16 @@ beforeAll(async () => {
 afterAll(async () => {
   await Promise.all(opened.map((one) => one.close()));
   relay.close();
+});
+
+test('a connection is congested from 16 MiB of unsent frames until they have all left', async () => {
+  const frame = new Uint8Array(3 << 20).fill(1);
+  const states = Array.from({ length: 8 }, () => {
+    opened[0]!.send('other', frame);
+    return congested.get('away') === true;
+  });
+  expect([states[4], states[7]]).toEqual([false, true]);
+  await until(() => frames.length === states.length && !congested.get('away'));
 });
 
 test('frames arrive whole and in order, whichever node could dial the other', async () => {

@@ -39,7 +39,7 @@ const outcome = (name: Name, script: (fx: Fx, resume: object) => void): Promise<
 const ask = (from: Name, whom: Name, size = 0): Promise<string> =>
   outcome(from, (fx, resume) => fx.ask(to(whom), { kind: 'fetch', size }, resume, NEVER_MS));
 
-const openPair = async (slabs?: number) => {
+const openPair = async (slabs?: number, offHeapMb?: number) => {
   const network = fakeNetwork(random(1));
   const errors: string[] = [];
   const notes: Record<string, number[]> = { ann: [], amy: [], bob: [], ben: [] };
@@ -59,7 +59,7 @@ const openPair = async (slabs?: number) => {
   const begin = async (me: string): Promise<void> => {
     const nodes = { me, all, keyFile, unreachableMs: NEVER_MS };
     const crashed = (text: string): void => void errors.push(text);
-    running.set(me, await startNode(me, nodes, lines, network.open(me), crashed, slabs));
+    running.set(me, await startNode(me, nodes, lines, network.open(me), crashed, slabs, offHeapMb));
   };
   const meet = (): Promise<unknown> =>
     until(async () => {
@@ -220,4 +220,41 @@ test('messages of actors that were left when an actor ended for good do not reac
   await meet();
   expect(await deliver(2)).toBe('ok');
   expect({ notes: notes.bob, jobs }).toEqual({ notes: [], jobs: [2] });
+});
+
+test('large answers wait in their sender while the connection is congested', async () => {
+  const { network, errors } = await openPair(8);
+  network.congest('away', 'home', true);
+  // All questions are with bob before he answers the first.
+  suspend('bob');
+  const outcomes: string[] = [];
+  const asked = Array.from({ length: 12 }, async () =>
+    outcomes.push(await ask('ann', 'bob', 60_000)),
+  );
+  await ask('ann', 'ben');
+  await ask('ann', 'ben');
+  suspend('bob', false);
+  await until(() => outcomes.length > 0);
+  for (let k = 0; k < asked.length; k++) expect(await ask('amy', 'ben')).toBe('ok');
+  expect([outcomes.length, nodeOf('bob').isBlocked('bob')]).toEqual([1, true]);
+  network.congest('away', 'home', false);
+  await Promise.all(asked);
+  expect([outcomes, errors]).toEqual([Array(12).fill('ok'), []]);
+});
+
+test('large answers that pile up for a slow asker fail instead of filling the memory', async () => {
+  const { errors } = await openPair(8, 1);
+  for (let round = 0; round < 2; round++) {
+    suspend('bob');
+    const asked = Array.from({ length: 20 }, () => ask('ann', 'bob', 60_000));
+    await ask('ann', 'ben');
+    suspend('ann');
+    suspend('bob', false);
+    // Each round trip lets at least one answer cross.
+    for (let k = 0; k < 2 * asked.length; k++) await ask('amy', 'ben');
+    suspend('ann', false);
+    const outcomes = await Promise.all(asked);
+    expect([outcomes[6], outcomes[19]]).toEqual(['ok', 'mailbox-full']);
+  }
+  expect(errors).toEqual([]);
 });

@@ -2,12 +2,16 @@
  * Streams between nodes of one process, as libp2p gives them: a stream for each direction, frames in order, a queue that outlives
  * the stream, and at its end frames that are lost, or one that has arrived and is sent again. The test cuts and mends them.
  */
-import type { NetworkSettings, openNetwork } from '#runtime/p2p/network.ts';
+import type { openNetwork } from '#runtime/p2p/network.ts';
+import type { ChannelSettings } from '#runtime/remote/channels.ts';
 import type { Random } from '#test/kit/simulator/random.ts';
 
 type Stream = { isUp: boolean; isTold: boolean; queue: Uint8Array[]; isMoving: boolean };
 /** One life of a node. */
-type End = { readonly settings: NetworkSettings; readonly streams: Map<string, Stream> };
+type End = {
+  readonly settings: Omit<ChannelSettings, 'onRead'>;
+  readonly streams: Map<string, Stream>;
+};
 
 /** Turns of the event loop. */
 export const turns = async (count: number): Promise<void> => {
@@ -80,6 +84,8 @@ export const fakeNetwork = (chance: Random) => {
     open,
     cut,
     mend,
+    congest: (from: string, to: string, isCongested: boolean): void =>
+      ends.get(from)!.settings.onCongested?.(to, isCongested),
     /** The node has ended, with whatever it had to send. */
     end: (name: string): Promise<unknown> => {
       const others = [...ends.keys()].filter((other) => other !== name);

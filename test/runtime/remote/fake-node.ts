@@ -77,6 +77,7 @@ export const startNode = async (
   network: typeof openNetwork,
   crashed: (text: string) => void,
   slabs = 64,
+  offHeapMb?: number,
 ) => {
   const places = [...placesOf(me, nodes, lines)];
   const memory = memoryFor(places.length + GUESTS, slabs);
@@ -104,7 +105,7 @@ export const startNode = async (
         spinUs: 0,
         nice: 0,
       },
-      ...{ places, laneWords: 1 << 13, nodes, node: undefined as never },
+      ...{ places, laneWords: 1 << 13, nodes, offHeapMb, node: undefined as never },
       residents: places.map(({ index, actor, name }) => ({
         ...{ index, module: actor === 'program' ? PROGRAM : module(name)!.module },
         ...{ config: module(name)?.config ?? {}, rawConfig: false, dataDir: '' },
