@@ -14,10 +14,15 @@ export type Sent = { readonly letter: Letter; readonly delivery: Delivered };
 /** Limits on the letters in flight to the receiver. The count is below a sender's limit of unconfirmed deliveries. */
 const OPEN_MAX = 256;
 const OPEN_BYTES = 16 << 20;
+/** The mailboxes of a node share a thread. Above this sum, each has only one letter in flight. */
+const THREAD_BYTES = 512 << 20;
 const NAMED_MAX = 64;
 const MIB = 1 << 20;
 /** A full mailbox accepts messages again once this share is free, not after each handled message. */
 const ROOM_SHARE = 1 / 8;
+
+/** The bytes in flight from all mailboxes of this thread. */
+export const inFlight = { bytes: 0 };
 
 /** Hands letters to the core in their order. */
 const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>) => {
@@ -27,6 +32,14 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
   const named = new Set<string>();
   let openBytes = 0;
   let last = 0;
+  const count = (bytes: number): void => {
+    openBytes += bytes;
+    inFlight.bytes += bytes;
+  };
+  let isClosed = false;
+  const hasRoom = (): boolean =>
+    sizes.size === 0 ||
+    (sizes.size < OPEN_MAX && openBytes < OPEN_BYTES && inFlight.bytes < THREAD_BYTES);
   const next = (): boolean => {
     const [kept] = letters.after(last, 1);
     if (kept === undefined) return false;
@@ -40,18 +53,23 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
       return true;
     }
     sizes.set(seq, body.length);
-    openBytes += body.length;
+    count(body.length);
     if (port.deliver({ kind: '\0due', seq, message: message.value }, trace)) return true;
     throw new Error('the queue of the mailbox is full of its own messages');
   };
   return {
     pump: (): void => {
-      while (sizes.size < OPEN_MAX && openBytes < OPEN_BYTES && next());
+      while (!isClosed && hasRoom() && next());
       port.gauge('kept_messages', letters.held().count);
     },
     ended: (seq: number): void => {
-      openBytes -= sizes.get(seq) ?? 0;
+      count(-(sizes.get(seq) ?? 0));
       sizes.delete(seq);
+    },
+    close: (): void => {
+      isClosed = true;
+      count(-openBytes);
+      sizes.clear();
     },
   };
 };
@@ -106,6 +124,7 @@ export const openDesk = (
     hasRoom,
     dropHandled,
     pump: hands.pump,
+    stopHanding: hands.close,
     keep: (sent: Sent): Promise<void> => {
       waiting.push(sent);
       return work();
@@ -157,6 +176,7 @@ export const ioOf =
         },
       },
       close: async () => {
+        desk?.stopHanding();
         try {
           desk?.dropHandled();
         } catch (error) {

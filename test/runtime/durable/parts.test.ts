@@ -15,7 +15,7 @@ import {
   u32,
 } from '#runtime/actor.ts';
 import type { Self } from '#runtime/durable/core.ts';
-import { openDesk, type Sent } from '#runtime/durable/io.ts';
+import { inFlight, openDesk, type Sent } from '#runtime/durable/io.ts';
 import { openerOf, sealed } from '#runtime/durable/letter.ts';
 import { openLetters } from '#runtime/durable/store.ts';
 import { bundleOf, lettersIn, newTopicOf, written } from '#runtime/durable/topic.ts';
@@ -266,4 +266,29 @@ test('what cannot be is refused with its place', async () => {
   await expect(startSystem({ dataDir: made.path, children })).rejects.toThrow(
     'a-w: its durable mailbox would have the same folder as that of a.w',
   );
+});
+
+test('while the mailboxes of a thread have 512 MiB in flight, each passes on one letter at a time', () => {
+  const heard: Self[] = [];
+  const dataDir = path.join(made.path, 'crowded');
+  const port = { dataDir, deliver: (message: Self) => heard.push(message) > 0, gauge: () => {} };
+  mkdirSync(dataDir);
+  const desk = openDesk(
+    ours,
+    { actor: 'shop', path: 'shop', isHere: true, maxMb: 1 },
+    port as never,
+  );
+  desk.letters.keep([order(1), order(2), order(3)]);
+  const before = inFlight.bytes;
+  const counts = [512 << 20, 0].map((ofOthers) => {
+    inFlight.bytes += ofOthers;
+    desk.pump();
+    inFlight.bytes -= ofOthers;
+    return heard.length;
+  });
+  expect(counts).toEqual([1, 3]);
+  expect(inFlight.bytes).toBeGreaterThan(before);
+  desk.stopHanding();
+  desk.letters.close();
+  expect(inFlight.bytes).toBe(before);
 });
