@@ -28,6 +28,8 @@ export const problemText = (event: RuntimeEvent): string | undefined => {
     }
     case 'escalated':
       return `${event.path === '' ? 'the system' : event.path} gives up: ${whyEscalated(event)}`;
+    case 'deadlock':
+      return `${event.paths.join(', ')}: these actors wait for each other, so ${event.discarded} messages are discarded`;
     case 'stuck':
       return `${event.paths.join(', ')}: a native call does not return, so the thread cannot end`;
     default:

@@ -63,3 +63,8 @@ test('what is no problem is not printed', () => {
   expect(problemText({ ...line, level: 'info' })).toBeUndefined();
   expect(problemText({ ...line, level: 'warn' })).toBe('a warn: hello');
 });
+
+test('messages that are discarded to break a deadlock are reported', () => {
+  const text = problemText({ kind: 'deadlock', paths: ['a', 'b'], discarded: 7 });
+  expect(text).toMatch(/^a, b: .* 7 messages are discarded/);
+});
