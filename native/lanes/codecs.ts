@@ -2,6 +2,7 @@
  * Functions that the generated layouts call, for texts, bytes, nested fields, and what travels in
  * slabs.
  */
+import { isChoked } from './choking.ts';
 import type { Lane } from './lane.ts';
 import { decodeNested, encodeNested, tooLate, WORDS_MAX } from './nested.ts';
 import { HANDLE_INDEX, HANDLE_MARK } from './slab.ts';
@@ -140,6 +141,7 @@ const writeBlob = (lane: Lane, value: Uint8Array, at: number, head: number): num
     lane.u8.set(value, at);
     return at + ((length + 7) & ~7);
   }
+  if (isChoked(lane)) return -1;
   const slabs = lane.slabs!;
   lane.i32[head] = length | IN_SLABS;
   let place = at;
@@ -159,7 +161,7 @@ const writeShared = (lane: Lane, value: Uint8Array, at: number, head: number): n
     lane.u8.set(value, at);
     return at + ((length + 7) & ~7);
   }
-  const index = lane.slabs!.share(value);
+  const index = isChoked(lane) ? -1 : lane.slabs!.share(value);
   if (index < 0) return -1;
   lane.i32[head] = length | IN_SLABS;
   writeHandle(lane, at, index);

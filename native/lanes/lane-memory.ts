@@ -10,6 +10,7 @@
  *                   first word, and the most words that were written from an earlier origin
  *   STALLED, BELL   rarely written: the producer is waiting for room, with a message or with an answer;
  *                   1 + the doorbell that the producer has to ring, or 0 while the consumer polls
+ *   CHOKED          next to these: the consumer takes no more messages with slabs (choking.ts)
  *   WRITTEN         written by the producer after each record: what its next incarnation has to publish
  */
 import { oncePer } from '#proto/once-per.ts';
@@ -24,6 +25,7 @@ export const ORIGIN = 66;
 const PEAK = 67;
 export const STALLED = 96;
 export const BELL = 97;
+export const CHOKED = 98;
 export const WRITTEN = 128;
 const CONTROL_WORDS = 160;
 const PAGE_BYTES = 4096;

@@ -3,7 +3,9 @@
  * the actor gave them up. Also handles one question that is put to several members of a pool.
  * Questions for whose answers there is no room wait here until there is.
  */
+
 import { monotonicMs } from '#native/clock.ts';
+import { awaitRoom } from '#native/lanes/choking.ts';
 import type { Lane } from '#native/lanes/lane.ts';
 import type { AskFailure } from '../actor.ts';
 import { CAUSE } from '../trace/ring.ts';
@@ -200,7 +202,7 @@ export class Asking {
     for (const entry of this.queue.heads()) {
       if (!this.asks.hasRoom(entry)) continue; // an answer or a deadline makes room
       const lane = entry.route.lane!;
-      if (lane.starved ? this.host.pool.starve() : lane.stall()) return true;
+      if (awaitRoom(lane)) return true;
     }
     return false;
   }

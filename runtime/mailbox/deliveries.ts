@@ -9,6 +9,7 @@
  * A confirmation is a number in shared memory and ends everything up to it. It survives the crash of
  * either side. Deliveries among them that are poison were not handled, and their sender is notified.
  */
+import { awaitRoom } from '#native/lanes/choking.ts';
 import { err, ok } from '#proto/result.ts';
 import type { DeliveryOutcome } from '../actor.ts';
 import { CAUSE } from '../trace/ring.ts';
@@ -99,7 +100,7 @@ export class Deliveries {
       if (confirmed.upTo >= items[0]!.n) return true;
       if (sent === items.length || this.mailbox.held.length > 0) continue;
       const lane = route.lane!;
-      if (lane.starved ? this.host.pool.starve() : lane.stall()) return true;
+      if (awaitRoom(lane)) return true;
     }
     return false;
   }

@@ -28,6 +28,8 @@ export type Host = {
   readonly tree: Pick<MainControl, 'start' | 'stop'>;
   /** How many messages the flight recorder of each actor keeps. */
   readonly flightMessages: number;
+  /** The memory of the messages that this thread's actors have copied out of slabs (evacuation.ts). */
+  readonly evacuated: { bytes: number; readonly bytesMax: number };
   /** Marks a lane or a confirmation as having writes that other threads cannot see yet. They are published with the next batch. */
   touch(what: Publishable): void;
   /**

@@ -283,6 +283,7 @@ export class Mailbox implements ActorContext {
 
   close(hasCrashed = false): void {
     this.closed = true;
+    this.evacuation.close();
     this.flight.close();
     this.host.program.ended(this, hasCrashed);
     this.timers.clear();

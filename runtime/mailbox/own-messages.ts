@@ -34,8 +34,9 @@ export type Own = {
   /** The time that is left for the question that the message belongs to. */
   readonly allowance?: Allowance | undefined;
   readonly ticket?: Ticket;
-  /** Private memory that the message takes up because it was copied out of slabs. */
+  /** Private memory that the message takes up because it was moved out of a lane, and out of slabs. */
   readonly bytes?: number;
+  readonly slabBytes?: number;
   /** Set for a delivery, so that one that crashes the actor is recognised when it is redelivered. */
   readonly delivered?: Delivered;
   /** Set for a question: its deadline, and whether the asker has given it up. */

@@ -175,7 +175,7 @@ export class Steps {
     const { mailbox } = this;
     const { out, hand, deadlines } = mailbox;
     const { message, ticket, bytes = 0, asked, delivered } = own;
-    if (bytes > 0) mailbox.evacuation.handled(bytes);
+    if (bytes > 0) mailbox.evacuation.handled(own);
     if (ticket?.withdrawn) return;
     this.surround(own);
     if (asked !== undefined) {

@@ -1,4 +1,5 @@
 /** The interface through which connections to other nodes use the thread that hosts their stand-ins. */
+
 import { unixMs } from '#native/clock.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { laneView } from '#native/lanes/lane-memory.ts';
@@ -6,6 +7,7 @@ import { DELIVERY, KIND_MASK, REPLY } from '#native/lanes/record.ts';
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Result } from '#proto/result.ts';
 import type { Actor, Address, LogLevel } from '../actor.ts';
+import { backlogBytesMax } from '../mailbox/backlog-limit.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { lanesOf, readAgain, stopReading } from '../mailbox/unheard.ts';
 import { type LoadOf, loadsIn } from '../mailbox/work.ts';
@@ -317,9 +319,8 @@ export class Stage {
     this.ground.shell.soon();
   }
 
-  /** The rest of the thread's limit is left for frames and garbage. */
   get answerBytesMax(): number {
-    return 0.7 * (this.ground.setup.offHeapMb ?? Number.POSITIVE_INFINITY) * 2 ** 20;
+    return backlogBytesMax(this.ground.setup.offHeapMb);
   }
 
   log(level: LogLevel, text: string): void {

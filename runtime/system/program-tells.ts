@@ -7,7 +7,7 @@ import { messageSize } from '../mailbox/message-size.ts';
 import { Queue } from '../mailbox/queue.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
-import { BACKLOG_BYTES_MAX, type Outgoing } from './program-window.ts';
+import { type Outgoing, WAITING_BYTES_MAX } from './program-window.ts';
 import { isAlive } from './stopping.ts';
 import type { Thread } from './threads.ts';
 
@@ -58,7 +58,7 @@ export class ProgramTells {
     const { depth, onFull } = member.spec.mailbox;
     const { told, waiting } = backlog;
     if (told.length >= (onFull === 'backpressure' ? WAITING_MAX : depth)) return false;
-    if (backlog.bytes >= BACKLOG_BYTES_MAX) return false;
+    if (backlog.bytes >= WAITING_BYTES_MAX) return false;
     const one = { n: this.next++, outgoing: this.outgoing(member, message) };
     backlog.bytes += one.outgoing.bytes;
     told.push(one);

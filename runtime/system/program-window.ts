@@ -2,8 +2,10 @@
  * Flow control for the program's large messages to one thread. What a thread has received counts against its memory limits, so a
  * backlog of uploads would get it killed. That backlog waits here instead, in order for each actor.
  */
+
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { err } from '#proto/result.ts';
+import { backlogBytesMax } from '../mailbox/backlog-limit.ts';
 import type { Message } from '../mailbox/message.ts';
 import { LARGE_BYTES } from '../mailbox/message-size.ts';
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
@@ -12,7 +14,7 @@ import type { ProgramPort } from '../thread/program-port.ts';
 /** How much may wait on the thread. Beyond it each actor still gets one message at a time, so that a stuck one blocks no other. */
 const WINDOW_BYTES = 32 << 20;
 /** How much may wait for one actor before further messages are refused. */
-export const BACKLOG_BYTES_MAX = 2 ** 32;
+export const WAITING_BYTES_MAX = 2 ** 32;
 
 export type Outgoing = {
   readonly actor: number;
@@ -35,8 +37,8 @@ export class ProgramWindow {
   private readonly postedBytesMax: number;
   private readonly turns = new Set<number>();
 
-  constructor(port: ProgramPort, offHeapMb = Number.POSITIVE_INFINITY) {
-    this.postedBytesMax = (offHeapMb * 2 ** 20) / 2;
+  constructor(port: ProgramPort, offHeapMb?: number) {
+    this.postedBytesMax = backlogBytesMax(offHeapMb);
     this.port = port;
   }
 
@@ -55,7 +57,7 @@ export class ProgramWindow {
   /** See ProgramPort. */
   ask({ actor, message, bytes, hasEnded }: Outgoing, deadlineMs: number): Promise<ProgramOutcome> {
     if (this.isFree(actor, bytes)) return this.port.ask(actor, message, deadlineMs);
-    const isFull = (this.flows.get(actor)?.heldBytes ?? 0) >= BACKLOG_BYTES_MAX;
+    const isFull = (this.flows.get(actor)?.heldBytes ?? 0) >= WAITING_BYTES_MAX;
     if (isFull) return Promise.resolve(err('mailbox-full'));
     const dueMs = performance.now() + deadlineMs;
     return new Promise((done) => {

@@ -1,5 +1,7 @@
 /** A thread's answer to the watchdog's ping. */
+
 import { monotonicMs } from '#native/clock.ts';
+import { isChoked } from '#native/lanes/choking.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { LinkTable } from '../system/link-table.ts';
 import type { Beat } from '../system/thread.ts';
@@ -9,7 +11,7 @@ const suspensionOf = (mailbox: Mailbox, links: LinkTable): Beat['suspended'] => 
   const lane = mailbox.held.first();
   if (lane === undefined) return [];
   const link = links.from(mailbox.index).find((l) => l.memory === lane.control.buffer);
-  const on = lane.starved ? -1 : (link?.to ?? -1);
+  const on = lane.starved && !isChoked(lane) ? -1 : (link?.to ?? -1);
   return [{ actor: mailbox.index, on, forMs: performance.now() - mailbox.held.sinceMs }];
 };
 

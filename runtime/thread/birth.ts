@@ -1,4 +1,5 @@
 /** Creates the next incarnation of an actor: its mailbox, and its ends of the lanes as its predecessor left them. */
+import { unchoke } from '#native/lanes/choking.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { Hand } from '#native/lanes/hand.ts';
 import { Lane } from '#native/lanes/lane.ts';
@@ -73,6 +74,7 @@ export const attachInput = (
   const lane = known ?? laneOf(ground, link);
   if (known === undefined) {
     lane.recover();
+    unchoke(lane);
     if (link.from === link.to) lane.twin = routes.lanes.get(link.to)?.lane;
     lanes.push(lane);
   }

@@ -2,6 +2,7 @@
  * The services that a thread provides to its actors: the register of incarnations, random numbers, and the channel to the main
  * thread.
  */
+
 import { unixMs } from '#native/clock.ts';
 import { isDiskRefusal } from '#native/disk-refusal.ts';
 import type { LogFields, SystemEvent } from '../actor.ts';
@@ -10,12 +11,13 @@ import { type Crash, TELLS_UNHANDLED } from '../events.ts';
 import { type Dump, dumpOf } from '../flight/report.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import { isOpen, openAsksOf } from '../mailbox/asks.ts';
+import { backlogBytesMax } from '../mailbox/backlog-limit.ts';
 import type { Host } from '../mailbox/host.ts';
 import { PROGRAM, ProgramQuestions } from '../mailbox/program-questions.ts';
 import { undeclaredCheck } from '../mailbox/undeclared.ts';
 import { errorTexts, thrownText } from '../system/as-error.ts';
 import type { ActorPlace } from '../system/directory.ts';
-import type { Seed, ThreadEvent } from '../system/thread.ts';
+import type { Seed, ThreadEvent, ThreadSetup } from '../system/thread.ts';
 import type { Machine, Shell } from './shell.ts';
 
 /** Error and stack of whatever was thrown. */
@@ -200,10 +202,9 @@ export const hostOf = (
     places,
     seed,
     openAsks,
-  }: {
+    offHeapMb,
+  }: Pick<ThreadSetup, 'seed' | 'openAsks' | 'offHeapMb'> & {
     readonly places: readonly ActorPlace[];
-    readonly seed: Seed;
-    readonly openAsks: SharedArrayBuffer;
   },
   outside: {
     readonly post: (event: ThreadEvent) => void;
@@ -218,6 +219,7 @@ export const hostOf = (
   const program = new ProgramQuestions(dead);
   return {
     ...{ pool, sight, program, flightMessages },
+    evacuated: { bytes: 0, bytesMax: backlogBytesMax(offHeapMb) },
     tree: outside.tree,
     touch: (what) => shell().touch(what),
     soon: () => shell().soon(),

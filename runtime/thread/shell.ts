@@ -378,9 +378,9 @@ export class Shell {
 
   /** Whether the thread's actors have nothing that they could handle now. */
   idle(): boolean {
-    const { register, pool } = this.machine;
+    const { register } = this.machine;
     if (register.epoch() !== this.pollSet.epoch || this.pollSet.hasRung) return false;
-    for (const mailbox of this.pollSet.active) if (isReady(mailbox, pool)) return false;
+    for (const mailbox of this.pollSet.active) if (isReady(mailbox)) return false;
     return true;
   }
 }

@@ -38,7 +38,7 @@ const thread = (offHeapMb?: number) => {
   return { window, posted, handled, ended, send, step };
 };
 
-test('every message arrives once and in order, and the thread never holds much more than half of its limit', async () => {
+test('every message arrives once and in order, and the thread never holds much more than 70 % of its limit', async () => {
   const verb = fc.constantFrom('tell', 'ask', 'step');
   const acts = fc.array(fc.tuple(verb, fc.nat(7), fc.constantFrom(0, 1, 20)), { size: 'medium' });
   const property = fc.asyncProperty(acts, fc.constantFrom(8, 128), async (script, limit) => {
@@ -50,7 +50,7 @@ test('every message arrives once and in order, and the thread never holds much m
         void send(act, actor, mib, n);
         sent.push({ actor, n });
       }
-      expect(posted.reduce((sum, one) => sum + one.mib, 0)).toBeLessThan(limit / 2 + 20);
+      expect(posted.reduce((sum, one) => sum + one.mib, 0)).toBeLessThan(0.7 * limit + 20);
     }
     while (posted.length > 0) await step(posted[0]!.actor);
     const order = (all: typeof sent) => all.toSorted((a, b) => a.actor - b.actor).map(({ n }) => n);

@@ -5,7 +5,7 @@ import { writeKeyPair } from '#native/crypto.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { random } from '#test/kit/simulator/random.ts';
-import { fakeNetwork } from './fake-network.ts';
+import { fakeNetwork, turns } from './fake-network.ts';
 import { type FakeNode, startNode } from './fake-node.ts';
 import { type Step, to } from './obedient.ts';
 
@@ -21,6 +21,8 @@ afterAll(made.remove);
 const AT = { ann: 'home', amy: 'home', bob: 'away', ben: 'away' } as const;
 type Name = keyof typeof AT;
 type Fx = Parameters<Step>[1];
+/** A note with this number crashes its receiver. */
+const FATAL = 1 << 30;
 const NEVER_MS = 600_000;
 const bulk = (size: number) => ({ head: new Uint8Array(size), tail: new Uint8Array(size) });
 const nodeOf = (name: Name): FakeNode => running.get(AT[name])!;
@@ -48,6 +50,7 @@ const openPair = async (slabs?: number, offHeapMb?: number) => {
     const step: Step = ({ kind, result, done, script, ...message }, fx) => {
       done?.(result?.reason ?? result?.error ?? 'ok');
       script?.(fx);
+      if (message.n === FATAL) throw new Error('told to fall');
       if (kind === 'note') notes[name]!.push(message.n);
       if (kind === 'job') jobs.push(message.delivery.n);
       if (kind === 'job') fx.confirm(message.delivery);
@@ -258,3 +261,26 @@ test('large answers that pile up for a slow asker fail instead of filling the me
   }
   expect(errors).toEqual([]);
 });
+
+test.each(['goes on', 'crashes'])(
+  'an actor that waits for slabs holds up its sender until it %s',
+  async (how) => {
+    const { errors, notes } = await openPair(8, 1);
+    suspend('bob');
+    await flood('amy', 'bob', 60, 60_000);
+    await until(() => nodeOf('bob').isBlocked('amy'));
+    const bytes = new Uint8Array(60_000);
+    await run('ann', (fx) => {
+      if (how === 'crashes')
+        fx.tell(to('amy'), { kind: 'note', n: FATAL, bytes: new Uint8Array() });
+      for (let n = 0; n < 100; n++) fx.tell(to('amy'), { kind: 'note', n, bytes });
+    });
+    // Both run on this thread, and could move a message in each turn.
+    await turns(300);
+    expect(nodeOf('ann').isBlocked('ann')).toBe(true);
+    suspend('bob', false);
+    await until(() => notes.amy!.at(-1) === 99);
+    if (how === 'goes on') expect(notes.amy).toEqual([...Array(100).keys()]);
+    expect(errors).toEqual([]);
+  },
+);
