@@ -88,8 +88,7 @@ export class Residence implements ThreadControl {
     this.wiring = new Wiring(setup, this.machine, (link) => outside.post({ kind: 'linked', link }));
     this.sight = new Sight(setup.sight, (line) => outside.post({ kind: 'tapped', line }));
     this.custody = openCustody(setup.custody, setup.thread);
-    const { sight } = this;
-    const inside = { ...this.machine, sight, flightMessages: setup.flightMessages };
+    const inside = { ...this.machine, sight: this.sight, flightMessages: setup.flightMessages };
     this.host = hostOf(() => this.shell, inside, setup, {
       post: (event) => this.telling.now(event),
       fallen: (actor, fall) => this.fallen(actor, fall),
@@ -100,7 +99,7 @@ export class Residence implements ThreadControl {
       crash: (mailbox, error) => this.host.crash(mailbox, mailbox.kind, error),
       ending: (mailbox) => void this.end(mailbox),
       waking: (mailbox) => void this.passivations.get(mailbox)?.wake(),
-      pause: () => sight.pause(),
+      pause: () => this.sight.pause(),
       mayBlock: () => this.turns.size === 0 && !this.host.program.isReplying,
     });
   }
@@ -340,6 +339,7 @@ export class Residence implements ThreadControl {
     const mailbox = this.mailboxes.get(index)!;
     this.withdraw(mailbox);
     cutShort(mailbox, this.wiring.to(index), this.machine.pool, fall.reason);
+    this.reportUnhandled(mailbox);
     this.shell.flush();
     void this.inTurn(index, () => this.renew(mailbox, fall));
   }

@@ -36,7 +36,7 @@ const takeConfirmations = (keeper: Mailbox): void => {
   }
 };
 
-/** Returns the function that has to be called with each actor of the thread when it is closed. */
+/** Returns the function that has to be called with each actor of the thread when it is closed or has crashed. */
 export const unhandledOn = (
   host: Host,
   places: readonly ActorPlace[],

@@ -267,7 +267,8 @@ test.each(['goes on', 'crashes'])(
   async (how) => {
     const { errors, notes } = await openPair(8, 1);
     suspend('bob');
-    await flood('amy', 'bob', 60, 60_000);
+    // Each of these takes five slabs, which leaves three for ann.
+    await flood('amy', 'bob', 12, 300_000);
     await until(() => nodeOf('bob').isBlocked('amy'));
     const bytes = new Uint8Array(60_000);
     await run('ann', (fx) => {
