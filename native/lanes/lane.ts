@@ -52,6 +52,8 @@ export class Lane {
   dirty = false;
   /** The last message was refused because no slab was free, not because the lane was full. */
   starved = false;
+  /** How many slabs that message needs at least. */
+  slabsWanted = 1;
   /** The end of the ring, or 0 when the next `reserve` has to check whether the lane is empty. */
   private limit = 0;
   private checkedAt = 0;

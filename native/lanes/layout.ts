@@ -162,7 +162,7 @@ const largeFields = (w: Writer, fields: Fields, names: readonly string[], heads:
     }
     w.bound.push(`+H.${room}(${w.where(n)},l,${given})`);
     w.write.push(
-      `p=H.${put}(l,${given},p,${head});if(p<0){l.slabs.abort();l.starved=true;return false}`,
+      `p=H.${put}(l,${given},p,${head});if(p<0){l.slabsWanted=l.slabs.abort();l.starved=true;return false}`,
     );
     w.setup.push(`const $${n}=${value};p+=${size};`);
     w.read.set(n, `$${n}`);

@@ -86,8 +86,6 @@ export class SlabPool {
   unsettled = false;
   /** The current step has received or written slabs, so it needs cleanup when it ends. */
   isUsed = false;
-  /** How many slabs the last message that could not be written would have needed, at least. */
-  private wanted = 1;
   declare private readonly thread: number;
   declare private readonly wakers: Wakers;
   declare private readonly table: ReturnType<typeof arenaTable>;
@@ -172,10 +170,11 @@ export class SlabPool {
     return index;
   }
 
-  /** The message could not be written, so its slabs are given back. */
-  abort(): void {
-    this.wanted = this.writing.length + 1;
+  /** The message could not be written, so its slabs are given back. Returns how many it needs at least. */
+  abort(): number {
+    const wanted = this.writing.length + 1;
     while (this.writing.length > 0) this.drop(this.writing.pop()!);
+    return wanted;
   }
 
   /**
@@ -276,10 +275,10 @@ export class SlabPool {
   }
 
   /** Asks to be woken when a slab is free. Returns true when enough are free already. */
-  starve(): boolean {
+  starve(wanted: number): boolean {
     Atomics.store(this.table.starved, this.thread, 1);
     Atomics.store(this.table.flags, ANY_STARVED, 1);
-    return this.free() >= this.wanted;
+    return this.free() >= wanted;
   }
 
   private hold(index: number, by: number): void {

@@ -122,14 +122,14 @@ test('a thread that waits for slabs is woken when one comes back', () => {
   for (let k = 0; k < 4; k++) s.send(0, { kind: 's', rows: new Uint8Array(SLAB) });
   s.publish();
   expect(s.send(1, { kind: 's', rows })).toBe(false);
-  expect(s.sender.starve()).toBe(false);
+  expect(s.sender.starve(1)).toBe(false);
   s.wakers.join();
   s.wakers.arm(0);
   expect(s.wakers.runnable()).toBe(0);
   s.receive(0);
   s.drop(0);
   expect(s.wakers.runnable()).toBe(1);
-  expect(s.sender.starve()).toBe(true);
+  expect(s.sender.starve(1)).toBe(true);
 });
 
 test('a slab that its sender took and never wrote of is found by the second sweep after the death', () => {

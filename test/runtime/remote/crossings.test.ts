@@ -262,6 +262,17 @@ test('large answers that pile up for a slow asker fail instead of filling the me
   expect(errors).toEqual([]);
 });
 
+test('a message that needs one slab does not wait because a neighbour needs five', async () => {
+  const { notes } = await openPair(8);
+  suspend('bob');
+  await flood('amy', 'bob', 12, 300_000);
+  await until(() => nodeOf('bob').isBlocked('amy'));
+  await flood('ann', 'amy', 100, 60_000);
+  await run('ann', () => {});
+  suspend('bob', false);
+  await until(() => notes.amy!.length === 100);
+});
+
 test.each(['goes on', 'crashes'])(
   'an actor that waits for slabs holds up its sender until it %s',
   async (how) => {
