@@ -56,7 +56,7 @@ export class Lane {
   slabsWanted = 1;
   /** The end of the ring, or 0 when the next `reserve` has to check whether the lane is empty. */
   private limit = 0;
-  private checkedAt = 0;
+  private checkAt = 0;
   // used by the consumer
   declare head: number;
   declare released: number;
@@ -166,9 +166,11 @@ export class Lane {
   /** Returns to the beginning of an empty ring, so that the rest of it never becomes resident. */
   private moveOriginIfEmpty(): void {
     this.limit = this.capacity;
-    this.checkedAt = this.tail;
     this.seenHead = Atomics.load(this.control, HEAD);
-    if (this.seenHead !== this.tail) return;
+    const backlog = (this.tail - this.seenHead) | 0;
+    // A lane with a long backlog will not be empty soon, and checks would only slow it down.
+    this.checkAt = (this.tail + CHECK_WORDS + 4 * backlog) | 0;
+    if (backlog > 0) return;
     this.origin = this.tail;
     laneMemory.moveOrigin(this, this.origin);
   }
@@ -243,7 +245,7 @@ export class Lane {
   publish(): void {
     this.control[SENT] = this.sequence; // plain: becomes visible with the tail, at the latest
     Atomics.store(this.control, TAIL, this.tail);
-    if (((this.tail - this.checkedAt) | 0) >= CHECK_WORDS) this.limit = 0;
+    if (((this.tail - this.checkAt) | 0) >= 0) this.limit = 0;
     const bell = Atomics.load(this.control, BELL);
     if (bell !== 0) this.wakers.bells.ring(this.to, bell - 1);
   }
