@@ -3,7 +3,6 @@
  * the actor gave them up. Also handles one question that is put to several members of a pool.
  * Questions for whose answers there is no room wait here until there is.
  */
-
 import { monotonicMs } from '#native/clock.ts';
 import { awaitRoom } from '#native/lanes/choking.ts';
 import type { Lane } from '#native/lanes/lane.ts';

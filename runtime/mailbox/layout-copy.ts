@@ -2,7 +2,6 @@
  * Copies messages by encoding and decoding them in their lane layout. A value that does not fit the layout throws a RangeError that
  * names the field. The copy shares no memory with the original.
  */
-
 import { Lane } from '#native/lanes/lane.ts';
 import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';

@@ -1,5 +1,4 @@
 /** The interface through which connections to other nodes use the thread that hosts their stand-ins. */
-
 import { unixMs } from '#native/clock.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { laneView } from '#native/lanes/lane-memory.ts';

@@ -2,7 +2,6 @@
  * The places of actors in the tree. Children can be added and removed at run time, while those from the start keep their places.
  * Shared memory is reserved for the largest number, and takes physical memory only when it is used.
  */
-
 import { unixMs } from '#native/clock.ts';
 import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { metricsBytes } from '../metrics/metrics.ts';

@@ -1,5 +1,4 @@
 /** Creates the lanes that a system needs: those declared in `sends`, and the return lanes for answers. */
-
 import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { confirmationsBytes } from '../mailbox/confirmations.ts';

@@ -2,14 +2,14 @@
  * Flow control for the program's large messages to one thread. What a thread has received counts against its memory limits, so a
  * backlog of uploads would get it killed. That backlog waits here instead, in order for each actor.
  */
-
+import type { MessagePort } from 'node:worker_threads';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { err } from '#proto/result.ts';
 import { backlogBytesMax } from '../mailbox/backlog-limit.ts';
 import type { Message } from '../mailbox/message.ts';
 import { LARGE_BYTES } from '../mailbox/message-size.ts';
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
-import type { ProgramPort } from '../thread/program-port.ts';
+import { callProgramPort, type ProgramPort } from '../thread/program-port.ts';
 
 /** How much may wait on the thread. Beyond it each actor still gets one message at a time, so that a stuck one blocks no other. */
 const WINDOW_BYTES = 32 << 20;
@@ -32,6 +32,7 @@ export class ProgramWindow {
   private readonly port: ProgramPort;
   /** Only actors with large messages under way have an entry. */
   private readonly flows = new Map<number, Flow>();
+  private readonly timers = new Set<NodeJS.Timeout>();
   private postedBytes = 0;
   /** From this amount on even those single messages wait, and their actors take turns. */
   private readonly postedBytesMax: number;
@@ -63,6 +64,7 @@ export class ProgramWindow {
     return new Promise((done) => {
       const post = (release: () => void): void => {
         clearTimeout(timer);
+        this.timers.delete(timer);
         const outcome: Promise<ProgramOutcome> = hasEnded()
           ? Promise.resolve(err('target-restarted'))
           : this.port.ask(actor, message, Math.max(0, dueMs - performance.now()), release);
@@ -70,13 +72,22 @@ export class ProgramWindow {
       };
       const held = { bytes, hasEnded, post };
       const expire = (): void => {
+        this.timers.delete(timer);
         this.remove(this.flows.get(actor)!, held);
         this.pump(actor);
         done(err('timeout'));
       };
       const timer = setTimeout(expire, Math.min(deadlineMs, TIMER_MS_MAX)).unref();
+      this.timers.add(timer);
       this.hold(actor, held);
     });
+  }
+
+  /** The thread has ended, so calls no longer settle. Their deadlines must not keep their messages in memory. */
+  close(): void {
+    this.timers.forEach(clearTimeout);
+    this.timers.clear();
+    this.flows.clear();
   }
 
   private isFree(actor: number, bytes: number): boolean {
@@ -130,3 +141,14 @@ export class ProgramWindow {
     this.postedBytes += bytes;
   }
 }
+
+/** `posted` is called after each message. */
+export const windowOn = (
+  port: MessagePort,
+  posted: () => void,
+  offHeapMb?: number,
+): ProgramWindow => {
+  const window = new ProgramWindow(callProgramPort(port, posted), offHeapMb);
+  port.once('close', () => window.close());
+  return window;
+};

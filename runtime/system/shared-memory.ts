@@ -1,5 +1,4 @@
 /** Allocates the memory that all threads of a system share, for the given numbers of threads and actors. */
-
 import { custodyBytes } from '#native/custody.ts';
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { handsBytes } from '#native/lanes/hand.ts';

@@ -22,9 +22,8 @@ import { heapLimits } from '../thread/heaps.ts';
 import { crashReason } from '../thread/host.ts';
 import { withDeadline } from '../thread/port.ts';
 import { onPosts } from '../thread/posts.ts';
-import { callProgramPort } from '../thread/program-port.ts';
 import { asError, errorTexts, thrownText } from './as-error.ts';
-import { ProgramWindow } from './program-window.ts';
+import { type ProgramWindow, windowOn } from './program-window.ts';
 import type { MainControl, Remote, ThreadControl, ThreadEvent, ThreadSetup } from './thread.ts';
 import { firstStack } from './whereabouts.ts';
 
@@ -256,7 +255,7 @@ export const spawnThread = (
   const thread: Thread = {
     index: setup.thread,
     control: remote,
-    program: new ProgramWindow(callProgramPort(control, posted), setup.offHeapMb),
+    program: windowOn(control, posted, setup.offHeapMb),
     alive: () => alive,
     cause: () => failure.error,
     native: isNative,

@@ -1,5 +1,4 @@
 /** A thread's answer to the watchdog's ping. */
-
 import { monotonicMs } from '#native/clock.ts';
 import { isChoked } from '#native/lanes/choking.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';

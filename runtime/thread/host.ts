@@ -2,7 +2,6 @@
  * The services that a thread provides to its actors: the register of incarnations, random numbers, and the channel to the main
  * thread.
  */
-
 import { unixMs } from '#native/clock.ts';
 import { isDiskRefusal } from '#native/disk-refusal.ts';
 import type { LogFields, SystemEvent } from '../actor.ts';

@@ -3,7 +3,6 @@
  * at its first message to an actor that was started later or whose address it has received. The sender writes at once, and the
  * receiver learns of the lane through the main thread.
  */
-
 import { type Declaration, isDelivery } from '#native/lanes/fields.ts';
 import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { mappedMemory } from '#native/lanes/mapped-memory.ts';

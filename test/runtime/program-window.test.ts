@@ -1,6 +1,6 @@
 /** The program's large messages wait on its own thread. Sizes are only claimed here, so that gigabytes cost nothing. */
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { ProgramWindow } from '#runtime/system/program-window.ts';
 
 const MIB = 1 << 20;
@@ -84,4 +84,14 @@ test('what waits for an actor that has ended does not reach the next one in its 
   await told;
   expect(await asked).toMatchObject({ error: 'target-restarted' });
   expect(posted).toHaveLength(1);
+});
+
+test('no timer keeps the messages for a thread that has ended', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { window, send } = thread();
+  for (let k = 0; k < 3; k++) void send('ask', 0, 32);
+  expect(vi.getTimerCount()).toBe(2);
+  window.close();
+  expect(vi.getTimerCount()).toBe(0);
 });
