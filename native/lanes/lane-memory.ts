@@ -81,7 +81,7 @@ export const residentBytes = (memory: SharedArrayBuffer): number =>
   PAGE_BYTES + 4 * touchedWords(opened(memory));
 
 /** Lists the records between two positions, which nobody may overwrite meanwhile. */
-export function* recordsIn(
+export function* recordsBetween(
   ring: Ring,
   from: number,
   to: number,
@@ -101,7 +101,7 @@ export const laneView = (memory: SharedArrayBuffer) => {
   return {
     words,
     offsetOf: (position: number) => offsetIn(ring, position),
-    unread: () => recordsIn(ring, Atomics.load(control, CURSOR), Atomics.load(control, TAIL)),
+    unread: () => recordsBetween(ring, Atomics.load(control, CURSOR), Atomics.load(control, TAIL)),
     head: () => Atomics.load(control, HEAD),
     cursor: () => Atomics.load(control, CURSOR),
     tail: () => Atomics.load(control, TAIL),

@@ -143,7 +143,7 @@ export class Lane {
   /** The newest sequence in the records between two positions. */
   private lastSequence(from: number, to: number, known: number): number {
     let sequence = known;
-    for (const { offset } of laneMemory.recordsIn(this, from, to)) {
+    for (const { offset } of laneMemory.recordsBetween(this, from, to)) {
       const counted = this.i32[offset + 2]!;
       if (((counted - sequence) | 0) > 0) sequence = counted;
     }
@@ -258,7 +258,7 @@ export class Lane {
   retract(span0: number, span1: number): void {
     let sequence = Atomics.load(this.control, SENT);
     const published = Atomics.load(this.control, TAIL);
-    for (const { position, offset } of laneMemory.recordsIn(this, published, this.tail)) {
+    for (const { position, offset } of laneMemory.recordsBetween(this, published, this.tail)) {
       if (this.i32[offset + 12] === span0 && ((this.i32[offset + 13]! - span1) | 0) >= 0) {
         this.tail = position;
         this.sequence = sequence;

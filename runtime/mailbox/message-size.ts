@@ -7,6 +7,7 @@ const VALUE_BYTES = 16;
 /** A message from the actor's io may refer to anything, also to itself. So the walk has these limits. */
 const VISITS_MAX = 1000;
 const DEPTH_MAX = 8;
+/** Up to this many items are treated like the fields of an object. */
 const FEW = 64;
 
 /** Shared memory does not count. A short view is not asked for its buffer, because V8 may have to allocate one. */

@@ -338,7 +338,7 @@ export class Residence implements ThreadControl {
   private fallen({ index }: ActorContext, fall: Fall): void {
     const mailbox = this.mailboxes.get(index)!;
     this.withdraw(mailbox);
-    cutShort(mailbox, this.wiring.to(index), this.machine.pool, fall.reason);
+    cutShort(mailbox, this.wiring.links.to(index), this.machine.pool, fall.reason);
     this.reportUnhandled(mailbox);
     this.shell.flush();
     void this.inTurn(index, () => this.renew(mailbox, fall));

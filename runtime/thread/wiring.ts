@@ -66,10 +66,6 @@ export class Wiring implements Lanes {
     };
   }
 
-  to(actor: number): readonly Link[] {
-    return this.links.to(actor);
-  }
-
   admit(places: readonly ActorPlace[], mailboxes: Iterable<Mailbox>): void {
     for (const place of places) this.setup.places[place.index] = place;
     for (const { routes } of mailboxes) routes.renew();
