@@ -7,18 +7,20 @@
  *
  *   node bench/commit.ts [scanners] [-o json]
  */
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Report } from '#runtime/metrics/report.ts';
-import { isRoot } from '#test/kit/machine/namespaces.ts';
+import { isRoot, Namespace } from '#test/kit/machine/namespaces.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { discrepancies, runSource } from '#test/kit/node/capture-run.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { campaign } from '#test/kit/traffic/campaign.ts';
 import { argumentsOf } from './kit/arguments.ts';
+import { exitOnSignals } from './kit/interruption.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
+
+exitOnSignals();
 
 const CAMPAIGN_S = 180;
 const SYNTHETIC_S = 40;
@@ -52,7 +54,7 @@ const campaigned = async (
 /** One policy after the other, as attacks come. */
 const firewalled = async (): Promise<Load> => {
   const netns = `cmcommit${process.pid}`;
-  execFileSync('ip', ['netns', 'add', netns]);
+  const namespace = new Namespace(netns);
   try {
     const set = [
       'enforcer.config.backend=nftables',
@@ -61,7 +63,7 @@ const firewalled = async (): Promise<Load> => {
     ];
     return await campaigned(ONE_BY_ONE, { set, how: ', two a second, nftables' });
   } finally {
-    execFileSync('ip', ['netns', 'del', netns]);
+    namespace.remove();
   }
 };
 

@@ -6,7 +6,6 @@
  *
  * As root; everything happens in a network namespace that is made and removed here.
  */
-import { execFileSync } from 'node:child_process';
 import { loadavg } from 'node:os';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
 import type { FirewallOptions } from '#actors/enforcer/backends/driver.ts';
@@ -14,9 +13,13 @@ import { iptablesBackend } from '#actors/enforcer/backends/iptables/backend.ts';
 import { nftablesBackend } from '#actors/enforcer/backends/nftables/backend.ts';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
 import type { PolicyRule } from '#proto/policy.ts';
+import { Namespace } from '#test/kit/machine/namespaces.ts';
 import { plainArguments } from './kit/arguments.ts';
+import { exitOnSignals } from './kit/interruption.ts';
 import { oneByOne } from './kit/one-by-one.ts';
 import { provenance } from './kit/provenance.ts';
+
+exitOnSignals();
 
 /** What one fetch of the bus brings. */
 const BATCH = 256;
@@ -128,7 +131,7 @@ const measure = async (make: (one: FirewallOptions) => Backend, mix: Mix): Promi
 };
 
 console.log(`${provenance()}, load ${loadavg()[0]!.toFixed(0)}`);
-execFileSync('ip', ['netns', 'add', netns]);
+const namespace = new Namespace(netns);
 try {
   for (const mix of MIXES) await measure(nftablesBackend, mix);
   await measure(iptablesBackend, MIXES[0]!);
@@ -136,5 +139,5 @@ try {
     console.log(`one ${name} process a rule: ${Math.round(rate)}/s`);
   }
 } finally {
-  execFileSync('ip', ['netns', 'del', netns]);
+  namespace.remove();
 }

@@ -21,14 +21,18 @@ import { hex } from '#proto/bytes.ts';
 import { configHash, encodeGenesis } from '#proto/genesis.ts';
 import { encodeRecords } from '#runtime/bus/record.ts';
 import { actor, testSystem } from '#test/kit/actors/system.ts';
+import { Namespace } from '#test/kit/machine/namespaces.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { ACKED, counterBytes, FREE, NOT_APPLIED, openCounter } from './fixtures/policy-bus.ts';
 import { plainArguments } from './kit/arguments.ts';
+import { exitOnSignals } from './kit/interruption.ts';
 import { markdown } from './kit/markdown.ts';
 import { oneByOne } from './kit/one-by-one.ts';
 import { threadCpuUs } from './kit/proc.ts';
 import { benchGenesis, MIXES, type Mix, provenPolicies } from './kit/proven-policies.ts';
 import { provenance } from './kit/provenance.ts';
+
+exitOnSignals();
 
 const SINGLES = 100;
 /** Between two that come alone. */
@@ -48,11 +52,11 @@ const BEHIND_MS = 60_000;
 
 const withNamespace = async <T>(work: (netns: string) => Promise<T> | T): Promise<T> => {
   const netns = `cmbench${process.pid}`;
-  execFileSync('ip', ['netns', 'add', netns]);
+  const namespace = new Namespace(netns);
   try {
     return await work(netns);
   } finally {
-    execFileSync('ip', ['netns', 'del', netns]);
+    namespace.remove();
   }
 };
 

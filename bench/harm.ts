@@ -11,8 +11,11 @@ import { KINDS } from '#test/integration/firewall/backends.ts';
 import { beginDownload, type Cell, measureRow, ROWS } from '#test/kit/harm/matrix.ts';
 import { harmScene } from '#test/kit/harm/scene.ts';
 import { plainArguments } from './kit/arguments.ts';
+import { exitOnSignals } from './kit/interruption.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
+
+exitOnSignals();
 
 const RATES = [300, 1000, 5000, 20_000] as const;
 const given = plainArguments().map(Number);

@@ -14,9 +14,12 @@ import { payloadsOf } from '#test/kit/node/fates.ts';
 import { type Running, temporaryFolder } from '#test/kit/node/processes.ts';
 import { startInVictim } from '#test/kit/node/victim-node.ts';
 import { argumentsOf } from './kit/arguments.ts';
+import { exitOnSignals } from './kit/interruption.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
 import { medianOf } from './kit/rows.ts';
+
+exitOnSignals();
 
 const SERVICE = 80;
 /** Who is dropped stays dropped. */

@@ -23,6 +23,11 @@ type NetworkSettings = { readonly [name: string]: number | string };
 export const configure = (namespace: string, ...commands: readonly string[]): void =>
   void runWith(commands.join('\n'), 'ip', '-n', namespace, '-batch', '-');
 
+const open = new Set<Namespace>();
+process.on('exit', () => {
+  for (const namespace of open) namespace.remove();
+});
+
 /** A namespace with an agent in it that sends and receives packets. */
 export class Namespace {
   readonly name: string;
@@ -32,6 +37,7 @@ export class Namespace {
   constructor(name: string) {
     this.name = name;
     run('ip', 'netns', 'add', name);
+    open.add(this);
     this.configure('link set lo up');
     this.set({
       // Addresses are there at once, without a search for duplicates.
@@ -98,6 +104,7 @@ export class Namespace {
   }
 
   remove(): void {
+    open.delete(this);
     this.#agent?.kill('SIGKILL');
     run('ip', 'netns', 'del', this.name);
   }
