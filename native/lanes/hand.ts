@@ -22,6 +22,7 @@ const SUSPECT_DELIVERY = 5;
 const TOLD = 6;
 /** Index of a 32-bit word after those numbers. It is set during a step whose message did not come from a lane. */
 const OWN_STEP = 14;
+const EVACUATED = 15;
 /** Two cache lines for each actor. */
 const STRIDE = 32;
 
@@ -39,6 +40,12 @@ export const busyIn = (memory: SharedArrayBuffer): ((actor: number) => boolean) 
   return (actor) => (word(actor, INPUT) | word(actor, OWN_STEP)) !== 0;
 };
 
+/** Lets other threads read `evacuated` of each actor. */
+export const evacuatedIn = (memory: SharedArrayBuffer): ((actor: number) => number) => {
+  const words = new Int32Array(memory);
+  return (actor) => Atomics.load(words, actor * STRIDE + EVACUATED);
+};
+
 /** The message that an actor was handling when it crashed: the index of its sender, and its position in that lane. */
 export type Suspect = {
   readonly from: number;
@@ -50,7 +57,7 @@ export type Suspect = {
 export class Hand {
   declare private readonly words: Int32Array;
   declare private readonly numbers: Float64Array;
-  declare private readonly attempts: number;
+  declare readonly attempts: number;
   /** The last step of this incarnation that stashed its message. Steps count from 1. */
   private asideAt = -1;
 
@@ -85,6 +92,15 @@ export class Hand {
 
   set toldUpTo(n: number) {
     this.numbers[TOLD] = n;
+  }
+
+  /** How many tells the actor has moved out of its lanes and not handled yet. */
+  get evacuated(): number {
+    return this.words[EVACUATED]!;
+  }
+
+  set evacuated(count: number) {
+    this.words[EVACUATED] = count;
   }
 
   /** Marks the start or end of steps whose messages came from a timer, the actor's io or the host program. */
@@ -193,6 +209,7 @@ export class Hand {
   /** Clears the slot so that another actor can use it. */
   forget(): void {
     this.words[INPUT] = 0;
+    this.evacuated = 0;
     this.clear();
   }
 

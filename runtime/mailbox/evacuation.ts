@@ -15,11 +15,14 @@ import { REPLY } from '#native/lanes/record.ts';
 import type { Copies } from '#native/lanes/slab.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { Asking } from './asking.ts';
+import type { EvacuatedTells, Evacuee } from './evacuated-tells.ts';
 import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Inbox } from './inbox.ts';
+import type { Message } from './message.ts';
 import { messageSize } from './message-size.ts';
-import type { Own, OwnMessages } from './own-messages.ts';
+import { isTell, type Own, type OwnMessages } from './own-messages.ts';
+import { withOwnAddresses } from './program-queues.ts';
 
 /** The bound of an actor's records. With as many bytes from slabs on its thread, it moves only one such message of a lane at a time. */
 const EVACUATED_BYTES_MAX = 64 * 1024 * 1024;
@@ -37,6 +40,11 @@ export class Evacuation {
   private readonly mailbox: Waiting;
   private readonly host: Host;
   private readonly inbox: Inbox;
+  /** Undefined for a stand-in, whose whole queue passes to its next incarnation (remote/line.ts). */
+  private tells: EvacuatedTells | undefined;
+  /** The oldest of `tells` is being handled. */
+  private isInStep = false;
+  /** The memory of the moved messages that are not in `tells`. */
   private bytes = 0;
   private slabBytes = 0;
   private readonly choked = new Set<Lane>();
@@ -45,6 +53,26 @@ export class Evacuation {
     this.mailbox = mailbox;
     this.host = host;
     this.inbox = inbox;
+  }
+
+  /** Queues the tells that earlier incarnations have left, and reports those that were lost with an earlier thread. */
+  resume(): void {
+    const { mailbox, host } = this;
+    const tells = host.evacuated.tellsTo(mailbox.index);
+    for (let lost = mailbox.hand.evacuated - tells.length; lost > 0; lost--) {
+      host.dead(mailbox, 'actor-stopped', mailbox.path, 'tell', true);
+    }
+    mailbox.hand.evacuated = 0;
+    this.tells = tells;
+    for (const tell of tells.takeAll()) this.keepTell(tells, tell);
+  }
+
+  /** The actor has crashed. If an evacuated tell has caused that too often, it becomes a dead letter. */
+  blame(): void {
+    const { mailbox, tells } = this;
+    if (tells === undefined || !this.isInStep || ++tells.crashes < mailbox.hand.attempts) return;
+    const { from, message } = this.finishTell(tells);
+    this.host.dead(mailbox, 'poison', `#${from}`, message.kind);
   }
 
   /** Called while the actor waits for room. Returns how many messages were moved. */
@@ -90,12 +118,10 @@ export class Evacuation {
       const context = { ...mailbox.contextOf(message), ...mailbox.asking.ticketFor(key) };
       const { from, cause } = mailbox.out;
       const origin = { trace: mailbox.out.origin(), cause, from };
-      mailbox.local.pushMoved({ message: own, bytes, slabBytes, ...origin, ...context });
-      this.bytes += bytes;
+      this.keep({ message: own, bytes, slabBytes, ...origin, ...context });
       for (const index of pool.takeViewed()) pool.drop(index);
       moved++;
       if (!hasSlabs) continue;
-      this.count(slabBytes);
       if (evacuated.bytes >= evacuated.bytesMax) {
         choke(lane);
         this.choked.add(lane);
@@ -106,14 +132,50 @@ export class Evacuation {
     return moved;
   }
 
-  /** Called when an evacuated message is handled, to release its share of the memory limit. */
+  private keep(moved: Evacuee): void {
+    if (this.tells !== undefined && isTell(moved)) return this.keepTell(this.tells, moved);
+    this.mailbox.local.pushMoved(moved);
+    this.bytes += moved.bytes;
+    this.count(moved.slabBytes);
+  }
+
+  private keepTell(tells: EvacuatedTells, tell: Evacuee): void {
+    const { actor, hand, local } = this.mailbox;
+    tells.push(tell);
+    hand.evacuated = tells.length;
+    const begun = (): void => {
+      this.isInStep = true;
+    };
+    // The step gets a copy, because it may change the message before it crashes.
+    const message = (): Message =>
+      withOwnAddresses(actor.self.declaration, structuredClone(tell.message));
+    const handled = (): void => void this.finishTell(tells);
+    const ticket = { withdrawn: false, begun, message, handled };
+    local.pushMoved({ ...tell, bytes: 0, slabBytes: 0, isKept: true, ticket });
+  }
+
+  private finishTell(tells: EvacuatedTells): Evacuee {
+    const tell = tells.shift();
+    tells.crashes = 0;
+    this.isInStep = false;
+    this.mailbox.hand.evacuated = tells.length;
+    this.mayUnchoke();
+    return tell;
+  }
+
+  /** Called when any other evacuated message is handled, to release its share of the memory limit. */
   handled({ bytes = 0, slabBytes = 0 }: Own): void {
     this.bytes -= bytes;
     // A stand-in may have inherited the message from its previous incarnation.
     this.count(-Math.min(slabBytes, this.slabBytes));
+    this.mayUnchoke();
+  }
+
+  private mayUnchoke(): void {
     const { evacuated } = this.host;
+    const slabBytes = this.slabBytes + (this.tells?.slabBytes ?? 0);
     // An actor without such messages must not wait for its neighbours, which may be waiting for it.
-    if (this.slabBytes > 0 && evacuated.bytes >= evacuated.bytesMax) return;
+    if (slabBytes > 0 && evacuated.bytes >= evacuated.bytesMax) return;
     this.choked.forEach(unchoke);
     this.choked.clear();
   }
@@ -129,6 +191,6 @@ export class Evacuation {
   }
 
   private mayMove(): boolean {
-    return this.mailbox.deliverable && this.bytes < EVACUATED_BYTES_MAX;
+    return this.mailbox.deliverable && this.bytes + (this.tells?.bytes ?? 0) < EVACUATED_BYTES_MAX;
   }
 }

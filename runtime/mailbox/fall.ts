@@ -53,6 +53,7 @@ export const cutShort = (
   reason: Crash['reason'],
 ): void => {
   if (putBack(mailbox.hand, inputs, reason)) pool.restore();
+  if (reason === 'crash') mailbox.evacuation.blame();
   pool.releaseCopied();
   takeBack(mailbox, pool);
   mailbox.steps.release();

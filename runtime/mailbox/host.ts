@@ -9,6 +9,7 @@ import type { DeadReason } from '../events.ts';
 import type { MainControl } from '../system/thread.ts';
 import type { Sight } from '../trace/sight.ts';
 import type { ActorContext } from './actor-context.ts';
+import type { Evacuated } from './evacuated-tells.ts';
 import type { ProgramQuestions } from './program-questions.ts';
 import type { Publishable } from './receipts.ts';
 
@@ -28,8 +29,7 @@ export type Host = {
   readonly tree: Pick<MainControl, 'start' | 'stop'>;
   /** How many messages the flight recorder of each actor keeps. */
   readonly flightMessages: number;
-  /** The memory of the messages that this thread's actors have copied out of slabs (evacuation.ts). */
-  readonly evacuated: { bytes: number; readonly bytesMax: number };
+  readonly evacuated: Evacuated;
   /** Marks a lane or a confirmation as having writes that other threads cannot see yet. They are published with the next batch. */
   touch(what: Publishable): void;
   /**

@@ -4,6 +4,7 @@
  * Last come timers, answers that failed, and messages from its io.
  */
 import type { Delivered } from '../actor.ts';
+import { CAUSE } from '../trace/ring.ts';
 import type { Allowance } from './deadlines.ts';
 import type { Trace } from './envelope.ts';
 import type { Message } from './message.ts';
@@ -37,11 +38,17 @@ export type Own = {
   /** Private memory that the message takes up because it was moved out of a lane, and out of slabs. */
   readonly bytes?: number;
   readonly slabBytes?: number;
+  /** Set for a moved tell that the thread keeps for the next incarnation (evacuated-tells.ts). */
+  readonly isKept?: true;
   /** Set for a delivery, so that one that crashes the actor is recognised when it is redelivered. */
   readonly delivered?: Delivered;
   /** Set for a question: its deadline, and whether the asker has given it up. */
   readonly asked?: { readonly dueMs: number; readonly givenUp: () => boolean };
 };
+
+/** Whether a message from another actor is a tell, and not a question, a delivery or an answer. */
+export const isTell = ({ asked, delivered, cause }: Own): boolean =>
+  asked === undefined && delivered === undefined && cause !== CAUSE.answer;
 
 export class OwnMessages {
   private readonly control = new Queue<Own>();

@@ -32,7 +32,7 @@ type Line = {
  * An actor can send only to addresses whose declarations it knows, but addresses that arrive over the port are clones. They are
  * therefore encoded and decoded again, as if the message had come through a lane.
  */
-const withOwnAddresses = (declaration: Declaration, message: Message): Message => {
+export const withOwnAddresses = (declaration: Declaration, message: Message): Message => {
   const { kind } = message;
   const fields: Message & { [name: string]: unknown } = { ...message };
   for (const [name, field] of addressFieldsOf(declaration[kind]!)) {

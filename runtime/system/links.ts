@@ -21,6 +21,14 @@ const toldIn = ({ memory }: Link): number => {
   return count;
 };
 
+/** The threads that look into a lane: its receiver's, and the network's if it reports that receiver's backlog to other nodes. */
+export const readersOf = ({ to }: Link, places: readonly ActorPlace[]): ReadonlySet<number> => {
+  const { thread, pool } = places[to]!;
+  const isReported = pool?.route === 'least-loaded';
+  const standIn = isReported ? places.find(({ at }) => at !== undefined) : undefined;
+  return new Set([thread, standIn?.thread ?? thread]);
+};
+
 export class Links {
   services: ServiceTable = { memory: new SharedArrayBuffer(4), offers: [] };
   readonly sweep: Sweep;
@@ -62,6 +70,14 @@ export class Links {
       const isOwn = sender.thread === thread || receiver.thread === thread;
       return isOwn || receiver.pool?.route === 'least-loaded';
     });
+  }
+
+  /** Counts the unread messages in an actor's lanes. Answers are not counted singly: a lane that holds only answers counts as one. */
+  depthAt(actor: number): number {
+    return this.to(actor).reduce((count, { memory }) => {
+      const lane = laneView(memory);
+      return count + Math.max(lane.depth(), lane.tail() === lane.cursor() ? 0 : 1);
+    }, 0);
   }
 
   /** Counts the tells that an ended actor has left unread in its lanes. */

@@ -5,7 +5,6 @@
 import { availableParallelism } from 'node:os';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { Hand } from '#native/lanes/hand.ts';
-import { laneView } from '#native/lanes/lane-memory.ts';
 import { type EndReason, openRegister, type Register } from '#native/lanes/register.ts';
 import { arenaTable, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, type Wakers } from '#native/lanes/wakers.ts';
@@ -21,7 +20,7 @@ import { type InHand, readRecord } from './death.ts';
 import type { ActorPlace } from './directory.ts';
 import { knownSendings } from './known-sendings.ts';
 import { layLanes } from './laying.ts';
-import { Links } from './links.ts';
+import { Links, readersOf } from './links.ts';
 import { type Member, residentOf, settledOf } from './member.ts';
 import { giveUpShared, sharedMemory } from './shared-memory.ts';
 import { openSpares, type Spares } from './spares.ts';
@@ -112,17 +111,14 @@ export class Population {
     return this.register.incarnation(member.place.index);
   }
 
-  /** Counts the actor's unread messages. Answers are not counted singly: a lane that holds only answers counts as one. */
-  depth(member: Member): number {
-    return this.links.to(member.place.index).reduce((n, l) => {
-      const lane = laneView(l.memory);
-      return n + Math.max(lane.depth(), lane.tail() === lane.cursor() ? 0 : 1);
-    }, 0);
+  /** Counts the actor's unread messages. */
+  depth({ place: { index } }: Member): number {
+    return this.links.depthAt(index) + new Hand(this.memory.hands, index).evacuated;
   }
 
   /** Counts the unread tells of an actor that has ended. */
-  toldTo(member: Member): number {
-    return this.links.toldTo(member.place.index);
+  toldTo({ place: { index } }: Member): number {
+    return this.links.toldTo(index) + new Hand(this.memory.hands, index).evacuated;
   }
 
   /** Reclaims slabs that dead threads held. Returns how many slabs are still undecided. */
@@ -241,8 +237,10 @@ export class Population {
   /** Called when an actor has created a lane to a receiver that it did not know at the start. */
   linked(link: Link): void {
     this.links.add(link);
-    const thread = this.byThread.get(this.census.places[link.to]!.thread);
-    void thread?.control.attach(link).catch(() => {}); // If the thread has ended, its replacement gets the lane.
+    for (const thread of readersOf(link, this.census.places)) {
+      const control = this.byThread.get(thread)?.control;
+      void control?.attach(link).catch(() => {}); // If the thread has ended, its replacement gets the lane.
+    }
   }
 
   /** The modules of all actors, without duplicates. */

@@ -273,3 +273,10 @@ export type ThreadEvent =
   | { readonly kind: 'dead'; readonly letter: DeadLetter }
   /** A message that a live trace shows. */
   | { readonly kind: 'tapped'; readonly line: TapLine };
+
+/** A thread's interface to the main thread. */
+export type Outside = {
+  readonly main: MainControl;
+  readonly post: (event: ThreadEvent) => void;
+  readonly exit: () => void;
+};

@@ -108,7 +108,7 @@ export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {
   const { host, machine, setup, wiring } = place;
   const { resident, actor, metrics } = loaded;
   const { index, config, module, stashMax, attempts } = resident;
-  const { path } = setup.places[index]!;
+  const { path, at } = setup.places[index]!;
   const received = wiring.links.to(index);
   const hand = new Hand(setup.hands, index, attempts);
   hand.ownStep(false); // The previous incarnation may have died with this flag set.
@@ -124,6 +124,7 @@ export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {
     ...servicesOf(actor, config),
   };
   const mailbox = new Mailbox(host, who, actor, actor.core.init(config));
+  if (at === undefined) mailbox.evacuation.resume();
   if (poison !== undefined) {
     mailbox.out.readTrace(poison.header, 0);
     const kind = compile(actor.self.declaration).kinds[poison.kind] ?? '';

@@ -11,6 +11,7 @@ import { type Dump, dumpOf } from '../flight/report.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import { isOpen, openAsksOf } from '../mailbox/asks.ts';
 import { backlogBytesMax } from '../mailbox/backlog-limit.ts';
+import { Evacuated } from '../mailbox/evacuated-tells.ts';
 import type { Host } from '../mailbox/host.ts';
 import { PROGRAM, ProgramQuestions } from '../mailbox/program-questions.ts';
 import { undeclaredCheck } from '../mailbox/undeclared.ts';
@@ -218,7 +219,7 @@ export const hostOf = (
   const program = new ProgramQuestions(dead);
   return {
     ...{ pool, sight, program, flightMessages },
-    evacuated: { bytes: 0, bytesMax: backlogBytesMax(offHeapMb) },
+    evacuated: new Evacuated(backlogBytesMax(offHeapMb)),
     tree: outside.tree,
     touch: (what) => shell().touch(what),
     soon: () => shell().soon(),

@@ -25,12 +25,11 @@ import type {
   Beat,
   Inspection,
   Link,
-  MainControl,
+  Outside,
   Resident,
   Sending,
   ServiceTable,
   ThreadControl,
-  ThreadEvent,
   ThreadSetup,
 } from '../system/thread.ts';
 import { Sight } from '../trace/sight.ts';
@@ -46,13 +45,6 @@ import { type Machine, Shell } from './shell.ts';
 import { Telling } from './telling.ts';
 import { unhandledOn } from './unhandled.ts';
 import { Wiring } from './wiring.ts';
-
-/** The thread's interface to the main thread. */
-export type Outside = {
-  readonly main: MainControl;
-  readonly post: (event: ThreadEvent) => void;
-  readonly exit: () => void;
-};
 
 /** How long the io of an actor that restarts by itself, or wakes up, may take to open. */
 const BEGIN_MS = 60_000;
@@ -145,6 +137,7 @@ export class Residence implements ThreadControl {
       if (entry !== undefined) giveUpMemory(entry.resident.metrics);
       this.loaded.delete(actor);
       this.host.program.queues.forget(actor);
+      this.host.evacuated.forget(actor);
     }
     const hasParted = this.wiring.part(actors, this.mailboxes.values());
     this.shell.pollSet.part(actors);
@@ -208,6 +201,7 @@ export class Residence implements ThreadControl {
 
   ping(sentMs: number): Beat {
     this.custody.identify();
+    this.host.evacuated.forgetEnded((actor) => this.host.gone(actor) && !this.mailboxes.has(actor));
     const open = [...this.mailboxes.values()];
     return beatOf(open, this.wiring.links, sentMs, this.shell.takeLongestMs());
   }

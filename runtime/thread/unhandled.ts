@@ -6,16 +6,16 @@
 import { KEEPER } from '../durable/keeping.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
+import { isTell } from '../mailbox/own-messages.ts';
 import { takeTold } from '../remote/leftovers.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import { CAUSE } from '../trace/ring.ts';
 
 const reportOwn = (mailbox: Mailbox, host: Host): void => {
-  for (const { message, from, cause, asked, delivered } of mailbox.local.takeAside()) {
+  for (const own of mailbox.local.takeAside()) {
     // Questions and deliveries fail at their senders, and nobody else waits for an answer.
-    if (asked !== undefined || delivered !== undefined || cause === CAUSE.answer) continue;
-    const peer = from === undefined ? mailbox.path : `#${from}`;
-    host.dead(mailbox, 'actor-stopped', peer, message.kind, true);
+    if (!isTell(own) || own.isKept) continue;
+    host.dead(mailbox, 'actor-stopped', mailbox.path, own.message.kind, true);
   }
 };
 

@@ -292,7 +292,7 @@ test.each(['goes on', 'crashes'])(
     expect(nodeOf('ann').isBlocked('ann')).toBe(true);
     suspend('bob', false);
     await until(() => notes.amy!.at(-1) === 99);
-    if (how === 'goes on') expect(notes.amy).toEqual([...Array(100).keys()]);
+    expect(notes.amy).toEqual([...Array(100).keys()]);
     expect(errors).toEqual([]);
   },
 );

@@ -224,6 +224,27 @@ test('least-loaded avoids a member on another node for which told messages wait,
   await until(async () => (await who(home, 'crew')) === 'crew.crew-1');
 });
 
+test('least-loaded also counts what an actor that was started at run time has told a member there', async () => {
+  await away.inside.suspend('crew.crew-1');
+  await away.start(scripted, scriptedLine('latecomer', { thread: '.phoenix' }));
+  await run(away, 'latecomer', ({ fx, to }) => {
+    for (let n = 0; n < 20; n++) fx.tell(to('crew.crew-1'), { kind: 'note', key: '', n, text: '' });
+  });
+  await until(() => numbersOf(away, 'crew.crew-1')!.depth === 20);
+  // A tell from this node makes the other one report the backlog.
+  await home.tell(to('crew.crew-1'), note(0));
+  await until(async () => {
+    await run(home, 'sender', ({ fx }) => {
+      const { routes } = fx.mailbox;
+      const { index } = routes.places.find(({ path = '' }) => path === 'crew.crew-1');
+      fx.gauge('load', routes.loadWith(index, 0));
+    });
+    return numbersOf(home, 'sender')!.gauges.load === 21;
+  });
+  await away.inside.resume('crew.crew-1');
+  await until(async () => (await who(home, 'crew')) === 'crew.crew-1');
+});
+
 test('least-loaded skips a member on another node while that waits for its restart', async () => {
   const fall = async (): Promise<void> => {
     await run(home, 'watcher', ({ fx, to }) => fx.watch(to('crew.crew-1'), { kind: 'fallen' }));

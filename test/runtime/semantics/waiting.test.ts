@@ -138,32 +138,6 @@ test('an answer that moved out of its lane while its asker waited for a slab can
   expect(stage.heard('result').map(({ data }) => data)).toEqual([1, 3]);
 });
 
-test('tells that had moved out of their lane are counted as dead letters when their receiver crashes', async (context) => {
-  const note: Step = () => JSON.parse('');
-  const stage = await staged(
-    context,
-    [
-      puppet('viewer'),
-      puppet('store', { sends: ['viewer'], on: { note } }),
-      puppet('shop', { sends: ['store'] }),
-    ],
-    { slabs: { count: 1, bytes: 65_536 } },
-  );
-  const { inside } = stage.system;
-  await inside.suspend('viewer');
-  stage.run('store', ({ fx, to }) => {
-    for (const n of [1, 2])
-      fx.tell(to('viewer'), { kind: 'parcel', n, key: '', rows: new Uint8Array(60_000) });
-  });
-  await stage.until(async () => (await inside.inspect('store')).held === 1);
-  stage.run('shop', ({ fx, to }) => {
-    for (let n = 0; n < 5; n++) fx.tell(to('store'), { kind: 'note', n, key: '' });
-  });
-  await stage.until(async () => (await inside.inspect('store')).own === 5);
-  await inside.resume('viewer');
-  await stage.until(() => stage.system.deadLetters().byReason['actor-stopped'] === 4);
-});
-
 test('a circle is broken by giving up what was told, never an answer', async (context) => {
   const note: Step = () => {};
   const stage = await staged(context, [
