@@ -103,6 +103,10 @@ export class Hand {
     this.words[EVACUATED] = count;
   }
 
+  get isInStep(): boolean {
+    return (this.words[INPUT]! | this.words[OWN_STEP]!) !== 0;
+  }
+
   /** Marks the start or end of steps whose messages came from a timer, the actor's io or the host program. */
   ownStep(isUnderWay: boolean): void {
     this.words[OWN_STEP] = Number(isUnderWay);

@@ -52,6 +52,8 @@ export const cutShort = (
   pool: SlabPool,
   reason: Crash['reason'],
 ): void => {
+  // What waits is then the output of a step that has completed, and that will not be repeated.
+  if (!mailbox.hand.isInStep) mailbox.held.abandonTold();
   if (putBack(mailbox.hand, inputs, reason)) pool.restore();
   if (reason === 'crash') mailbox.evacuation.blame();
   pool.releaseCopied();
