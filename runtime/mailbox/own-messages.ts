@@ -69,6 +69,11 @@ export class OwnMessages {
     this.onPush?.();
   }
 
+  /** The waiting messages that were queued with `push`, oldest first. */
+  pushed(): Iterable<Own> {
+    return this.rest;
+  }
+
   pushControl(item: Own): void {
     this.ahead++;
     this.control.push(item);

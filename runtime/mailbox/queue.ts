@@ -47,6 +47,14 @@ export class Queue<T> {
     return this.first.items[this.head];
   }
 
+  *[Symbol.iterator](): Iterator<T> {
+    let [page, at] = [this.first, this.head];
+    for (let left = this.length; left > 0; left--) {
+      yield page.items[at] as T;
+      if (++at === PAGE) [page, at] = [page.next!, 0];
+    }
+  }
+
   private addPage(): void {
     this.last.next = pageBefore(undefined);
     this.last = this.last.next;

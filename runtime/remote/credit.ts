@@ -4,19 +4,30 @@
 export const GRANTED_BYTES = 1 << 20;
 /** Credit is returned in batches of this size, because acknowledging each message would cost as much as the message. */
 const TOLD_BYTES = GRANTED_BYTES / 8;
+/** With less than this waiting, the peer is not out of credit. It resumes sending at half of the grant (debts.ts). */
+const SHORT_BYTES = GRANTED_BYTES / 2 - TOLD_BYTES;
 
 export class Credit {
   private readonly waiting = new Map<number, number>();
   /** The bytes that each actor has consumed and that have not been reported to the peer yet. */
   private readonly untold = new Map<number, number>();
 
-  /** Throws if the peer exceeds its credit. Otherwise a peer that floods an actor could exhaust this node's memory. */
-  admit(to: number, bytes: number): void {
+  /**
+   * Throws if the peer exceeds its credit. Otherwise a peer that floods an actor could exhaust this node's memory. Returns true if
+   * the peer may be out of credit now.
+   */
+  admit(to: number, bytes: number): boolean {
     const waiting = this.waiting.get(to) ?? 0;
     if (waiting > GRANTED_BYTES) {
       throw new RangeError(`more than ${GRANTED_BYTES} bytes wait for one actor`);
     }
     this.waiting.set(to, waiting + bytes);
+    return waiting + bytes >= SHORT_BYTES;
+  }
+
+  /** The actors for which the peer may be out of credit. */
+  short(): readonly number[] {
+    return [...this.waiting].flatMap(([to, bytes]) => (bytes >= SHORT_BYTES ? to : []));
   }
 
   /** Returns the number of bytes to credit to the peer now, or 0 while the batch is too small. */

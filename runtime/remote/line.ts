@@ -9,7 +9,6 @@ import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { Outbox } from './attention.ts';
-import { Credit } from './credit.ts';
 import { Debts } from './debts.ts';
 import { type Compare, leadOf } from './disagreements.ts';
 import { KEPT_BYTES } from './frames.ts';
@@ -18,22 +17,14 @@ import { type Hello, helloOf, newSession } from './hello.ts';
 import { LargeAnswers } from './large-answers.ts';
 import { Leftovers } from './leftovers.ts';
 import { Loads } from './loads.ts';
+import { Overdraft } from './overdraft.ts';
 import { LAYOUT, RECORDS_BYTES_MAX } from './records.ts';
 import { Relay } from './relay.ts';
 import { Roster } from './roster.ts';
 import { NOW, type Stage } from './stage.ts';
 import { plainItem, type StandIn, standInOf, type Way } from './stand-in.ts';
 import { Travellers } from './travellers.ts';
-import {
-  costOf,
-  FIRST_GUEST,
-  ITEMS_MAX,
-  type Item,
-  itemsFrom,
-  itemsTo,
-  jsonOf,
-  viewOf,
-} from './wire.ts';
+import { FIRST_GUEST, ITEMS_MAX, type Item, itemsFrom, itemsTo, jsonOf, viewOf } from './wire.ts';
 
 /** The outbox is flushed as a frame once its bodies reach this size. */
 const FRAME_BYTES = 1 << 18;
@@ -64,7 +55,7 @@ export class Line implements Way, Outbox {
   private readonly debts = new Debts((item) => this.post(item));
   /** For each actor here, the incarnation before which no end remains to be reported to the peer. */
   private readonly announced = new Map<number, number>();
-  private credit = new Credit();
+  private readonly credit: Overdraft;
   private outbox: Item[] = [];
   private outboxBytes = 0;
   /** There is a question or an answer in the outbox. */
@@ -92,6 +83,7 @@ export class Line implements Way, Outbox {
     this.roster = new Roster(name, stage, []);
     this.leftovers = new Leftovers(stage);
     this.answers = new LargeAnswers(name, stage);
+    this.credit = new Overdraft(this, stage, this.mailboxes);
     this.loads = new Loads(stage, (item) => this.send(item));
     this.guests = new Guests(name, stage, this);
     this.travellers = new Travellers(stage, (item) => this.send(item));
@@ -177,7 +169,7 @@ export class Line implements Way, Outbox {
   private begin(): void {
     const { stage } = this;
     this.leftovers.end();
-    this.credit = new Credit();
+    this.credit.reset();
     this.travellers.begin(this.takesGuests);
     const standIns = stage.standInsOf(this.name);
     const reported = this.reported?.map((place) => this.roster.numbers[place] ?? -1);
@@ -201,6 +193,7 @@ export class Line implements Way, Outbox {
     this.isUp = false;
     this.session = newSession();
     this.empty();
+    this.credit.reset();
     this.loads.end();
     this.guests.lose();
     const program = this.isRefused ? -1 : this.stage.programOf(this.name);
@@ -253,7 +246,7 @@ export class Line implements Way, Outbox {
     const to = this.roster.numbers[item.to] ?? -1;
     const isSaid = ['tell', 'records', 'ask', 'deliver'].includes(item.what);
     if (isSaid && to < 0) return; // This node has no such actor.
-    if (isSaid) this.credit.admit(to, costOf(item));
+    if (isSaid) this.credit.admit(to, item);
     const mailbox = this.mailboxes.get(from);
     if (mailbox === undefined) {
       if (!this.guests.take(item, to) && isSaid) this.taken(to, item);
@@ -292,8 +285,7 @@ export class Line implements Way, Outbox {
 
   taken(to: number, item: Item): void {
     this.loads.passed(to, item);
-    const n = this.credit.taken(to, costOf(item));
-    if (n > 0) this.send(plainItem('taken', to, { n }));
+    this.credit.taken(to, item);
   }
 
   send(item: Item, costs = 0): void {
