@@ -137,6 +137,8 @@ export type SlabSettings = {
   readonly count: number;
   /** Bytes of one slab, a multiple of 4,096. */
   readonly bytes: number;
+  /** Further slabs for when the others are taken, for one message to each actor. By default twice `count`, and at most 512. */
+  readonly reserve?: number;
 };
 
 /** A setting that is in force, for display. */

@@ -15,4 +15,6 @@ export const unchoke = (lane: Lane): void => {
 
 /** Asks to be woken when the message that was refused last may fit. Returns true if it may fit already. */
 export const awaitRoom = (lane: Lane, isAnswer = false): boolean =>
-  lane.starved ? !isChoked(lane) && lane.slabs!.starve(lane.slabsWanted) : lane.stall(isAnswer);
+  lane.starved
+    ? !isChoked(lane) && lane.slabs!.starve(lane.slabsWanted, lane.receiver)
+    : lane.stall(isAnswer);

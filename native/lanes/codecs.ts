@@ -112,7 +112,7 @@ const blobRoom = (where: string, lane: Lane, value: Uint8Array): number => {
   const { length } = value;
   if (length <= BLOB_INLINE_BYTES) return (length + 7) & ~7;
   if (length > BLOB_BYTES_MAX) fail(where, `blob of ${length} bytes, limit ${BLOB_BYTES_MAX}`);
-  const most = lane.slabs === undefined ? 0 : lane.slabs.count * lane.slabs.bytes;
+  const most = lane.slabs === undefined ? 0 : lane.slabs.ordinary * lane.slabs.bytes;
   if (length > most) fail(where, `blob of ${length} bytes, slabs hold ${most}`);
   return Math.ceil(length / lane.slabs!.bytes) * 8;
 };
@@ -146,7 +146,7 @@ const writeBlob = (lane: Lane, value: Uint8Array, at: number, head: number): num
   lane.i32[head] = length | IN_SLABS;
   let place = at;
   for (let done = 0; done < length; done += slabs.bytes, place += 8) {
-    const index = slabs.take();
+    const index = slabs.take(lane.receiver);
     if (index < 0) return -1;
     slabs.memory.set(value.subarray(done, done + slabs.bytes), index * slabs.bytes);
     writeHandle(lane, place, index);
@@ -161,7 +161,7 @@ const writeShared = (lane: Lane, value: Uint8Array, at: number, head: number): n
     lane.u8.set(value, at);
     return at + ((length + 7) & ~7);
   }
-  const index = isChoked(lane) ? -1 : lane.slabs!.share(value);
+  const index = isChoked(lane) ? -1 : lane.slabs!.share(value, lane.receiver);
   if (index < 0) return -1;
   lane.i32[head] = length | IN_SLABS;
   writeHandle(lane, at, index);

@@ -54,6 +54,8 @@ export class Lane {
   starved = false;
   /** How many slabs that message needs at least. */
   slabsWanted = 1;
+  /** Index of the receiving actor. A lane without one gets no slabs of the reserve. */
+  receiver = -1;
   /** The end of the ring, or 0 when the next `reserve` has to check whether the lane is empty. */
   private limit = 0;
   private checkAt = 0;

@@ -10,6 +10,7 @@
  * A handle is two words: a mark with the index, and the generation of the slab. By the mark a sweep
  * recognises handles in a lane without knowing the layout of the records.
  */
+import { SlabReserve } from './slab-reserve.ts';
 import type { Wakers } from './wakers.ts';
 
 export const HANDLE_MARK = 0x51ab0000 | 0;
@@ -20,6 +21,8 @@ const ANY_STARVED = 0;
 const TABLE = 32;
 
 export type SlabArena = {
+  /** The number of ordinary slabs, and that of all. The rest is the reserve (slab-reserve.ts). */
+  readonly ordinary: number;
   readonly count: number;
   readonly bytes: number;
   readonly threads: number;
@@ -28,10 +31,17 @@ export type SlabArena = {
 };
 
 /** Reserves the arena. The operating system gives it memory only when it is written to. */
-export const createArena = (count: number, bytes: number, threads: number): SlabArena => {
+export const createArena = (
+  ordinary: number,
+  bytes: number,
+  threads: number,
+  reserve = { count: 0, actors: 0 },
+): SlabArena => {
+  const count = ordinary + reserve.count;
   if (count > HANDLE_INDEX || bytes % 8 !== 0) throw new RangeError('slabs: count or size');
-  const words = TABLE + 2 * count + threads + threads * count;
+  const words = TABLE + 2 * count + threads + threads * count + reserve.actors;
   return {
+    ordinary,
     count,
     bytes,
     threads,
@@ -53,6 +63,8 @@ export const arenaTable = (arena: SlabArena) => {
     starved: column(TABLE + 2 * count, threads),
     /** How many references thread t holds of slab i, at t * count + i. */
     ledger: column(TABLE + 2 * count + threads, threads * count),
+    /** Each actor's claim on the reserve. */
+    claims: new Int32Array(table, 4 * (TABLE + 2 * count + threads + threads * count)),
   };
 };
 
@@ -80,7 +92,10 @@ const mapped = (object: object, own: (value: object, name: string | number) => o
 /** One thread's view of the arena. Its lists are emptied with `pop`, because setting `length` takes forty times as long. */
 export class SlabPool {
   declare readonly bytes: number;
+  declare readonly ordinary: number;
   declare readonly count: number;
+  /** Undefined if the arena has none. */
+  declare readonly reserve: SlabReserve | undefined;
   declare readonly memory: Uint8Array<SharedArrayBuffer>;
   /** `settle` has something to do after the next publishing of lanes. */
   unsettled = false;
@@ -109,48 +124,73 @@ export class SlabPool {
 
   constructor(arena: SlabArena, thread: number, wakers: Wakers) {
     this.bytes = arena.bytes;
+    this.ordinary = arena.ordinary;
     this.count = arena.count;
     this.memory = new Uint8Array(arena.memory);
     this.table = arenaTable(arena);
     this.thread = thread;
     this.wakers = wakers;
     this.ledgerAt = thread * arena.count;
-    this.next = Math.floor((thread * arena.count) / arena.threads);
+    this.next = Math.floor((thread * arena.ordinary) / arena.threads);
+    const hasReserve = arena.count > arena.ordinary;
+    this.reserve = hasReserve ? new SlabReserve(this.table, () => this.feed()) : undefined;
   }
 
   generation(index: number): number {
     return Atomics.load(this.table.generations, index);
   }
 
-  free(): number {
+  /** How many slabs a message to this actor could get. */
+  free(receiver = -1): number {
+    const end = this.reserve?.isOpenTo(receiver) ? this.count : this.ordinary;
     let n = 0;
-    for (let k = 0; k < this.count; k++) if (Atomics.load(this.table.refs, k) === 0) n++;
+    for (let k = 0; k < end; k++) if (Atomics.load(this.table.refs, k) === 0) n++;
     return n;
   }
 
   // ---- used to send
 
   /** Takes a free slab for the message that is being written. Returns -1 when there is none. */
-  take(): number {
-    const { refs, generations } = this.table;
-    for (let k = 0; k < this.count; k++) {
-      const index = (this.next + k) % this.count;
-      if (Atomics.load(refs, index) !== 0) continue;
-      if (Atomics.compareExchange(refs, index, 0, 1) !== 0) continue;
-      Atomics.add(generations, index, 1);
-      this.hold(index, 1);
-      this.next = (index + 1) % this.count;
-      this.writing.push(index);
+  take(receiver = -1): number {
+    for (let k = 0; k < this.ordinary; k++) {
+      const index = (this.next + k) % this.ordinary;
+      if (!this.acquire(index)) continue;
+      this.next = (index + 1) % this.ordinary;
       return index;
     }
+    return this.reserve === undefined ? -1 : this.takeFrom(this.reserve, receiver);
+  }
+
+  /** Takes the lowest free slab, so that only as much of the reserve becomes resident as is needed at one time. */
+  private takeFrom(reserve: SlabReserve, receiver: number): number {
+    const hasClaim = this.writing.some((index) => index >= this.ordinary);
+    if (!hasClaim && !reserve.isOpenTo(receiver)) return -1;
+    for (let index = this.ordinary; index < this.count; index++) {
+      if (!this.acquire(index)) continue;
+      // Until the new generation was written, a sender may have mistaken this slab for its receiver's earlier claim.
+      this.feed();
+      if (hasClaim || reserve.claim(receiver, index)) return index;
+      this.drop(this.writing.pop()!);
+      break;
+    }
     return -1;
+  }
+
+  private acquire(index: number): boolean {
+    const { refs, generations } = this.table;
+    if (Atomics.load(refs, index) !== 0) return false;
+    if (Atomics.compareExchange(refs, index, 0, 1) !== 0) return false;
+    Atomics.add(generations, index, 1);
+    this.hold(index, 1);
+    this.writing.push(index);
+    return true;
   }
 
   /**
    * Returns the slab with these bytes, and writes it if this step has not done so yet. Returns -1
    * when no slab is free.
    */
-  share(bytes: Uint8Array): number {
+  share(bytes: Uint8Array, receiver: number): number {
     const known = this.cachedArrays.indexOf(bytes);
     if (known >= 0) {
       const index = this.cachedSlabs[known]!;
@@ -159,9 +199,10 @@ export class SlabPool {
       this.writing.push(index);
       return index;
     }
-    const index = this.take();
+    const index = this.take(receiver);
     if (index < 0) return -1;
     this.memory.set(bytes, index * this.bytes);
+    if (index >= this.ordinary) return index; // Another receiver's backlog must not prolong this one's claim.
     Atomics.add(this.table.refs, index, 1); // held by the cache until the step ends
     this.hold(index, 1);
     this.isUsed = true;
@@ -269,16 +310,15 @@ export class SlabPool {
 
   /** Ends one hold of this thread, and the reference that goes with it. */
   drop(index: number): void {
-    const { refs, flags } = this.table;
-    if (Atomics.sub(refs, index, 1) === 1 && Atomics.load(flags, ANY_STARVED) === 1) this.feed();
+    if (Atomics.sub(this.table.refs, index, 1) === 1) this.feed();
     this.hold(index, -1);
   }
 
   /** Asks to be woken when a slab is free. Returns true when enough are free already. */
-  starve(wanted: number): boolean {
+  starve(wanted: number, receiver = -1): boolean {
     Atomics.store(this.table.starved, this.thread, 1);
     Atomics.store(this.table.flags, ANY_STARVED, 1);
-    return this.free() >= wanted;
+    return this.free(receiver) >= wanted;
   }
 
   private hold(index: number, by: number): void {
@@ -287,7 +327,7 @@ export class SlabPool {
   }
 
   private feed(): void {
-    feedStarved(this.table, this.wakers);
+    if (Atomics.load(this.table.flags, ANY_STARVED) === 1) feedStarved(this.table, this.wakers);
   }
 }
 

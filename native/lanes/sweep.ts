@@ -58,24 +58,28 @@ export const openSweep = (
   const table = arenaTable(arena);
   const suspects = new Map<number, Suspect>();
   let repaired = 0;
-  /** Copies the ledgers in bulk, because they have 100,000 words or more and a busy system is swept at every heartbeat. */
-  const held = (): Int32Array => new Int32Array(table.ledger);
+  /** Copies what each thread holds of these slabs. The whole ledgers have 300,000 words, and a busy system is swept at every heartbeat. */
+  const held = (slabs: readonly number[]): Int32Array => {
+    const holds = new Int32Array(arena.threads * slabs.length);
+    for (let from = 0, at = 0; at < holds.length; from += arena.count) {
+      for (const slab of slabs) holds[at++] = table.ledger[from + slab]!;
+    }
+    return holds;
+  };
   /**
-   * Counts the references of each slab. The ledgers are read before and after the lanes, so that a
+   * Counts the references of these slabs. The ledgers are read before and after the lanes, so that a
    * reference that moves from one to the other is not missed.
    */
-  const references = (): Int32Array | undefined => {
+  const references = (slabs: readonly number[]): Int32Array | undefined => {
     const found = new Int32Array(arena.count);
-    const before = held();
+    const before = held(slabs);
     for (const view of lanes().map(laneView)) {
       let tries = 0;
       while (!countLane(view, table.generations, found)) if (++tries > ATTEMPTS) return undefined;
     }
-    const after = held();
-    for (let from = 0; from < before.length; from += arena.count) {
-      for (let k = 0; k < arena.count; k++) {
-        found[k]! += Math.max(before[from + k]!, after[from + k]!);
-      }
+    const after = held(slabs);
+    for (let at = 0; at < before.length; at++) {
+      found[slabs[at % slabs.length]!]! += Math.max(before[at]!, after[at]!);
     }
     return found;
   };
@@ -83,7 +87,7 @@ export const openSweep = (
     const refs = new Int32Array(arena.count);
     for (let k = 0; k < refs.length; k++) refs[k] = Atomics.load(table.refs, k);
     const generations = new Int32Array(table.generations);
-    const found = references();
+    const found = references([...refs.keys()].filter((slab) => refs[slab] !== 0));
     if (found === undefined) return suspects.size + 1;
     let open = 0;
     for (let k = 0; k < arena.count; k++) {

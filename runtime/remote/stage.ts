@@ -299,6 +299,7 @@ export class Stage {
   /** Stops reading the stand-in's lanes, which applies backpressure to its senders. Messages from the remote actor still flow. */
   ignore(mailbox: Mailbox): void {
     stopReading(mailbox.inputs);
+    this.ground.machine.pool.reserve?.bar(mailbox.index);
     this.ground.shell.pollSet.rewire(mailbox);
     mailbox.asking.paused ??= freeAnswersOf(mailbox);
     this.ground.host.program.queues.detach(mailbox);
@@ -306,6 +307,7 @@ export class Stage {
 
   listen(mailbox: Mailbox): void {
     if (!readAgain(mailbox.inputs)) return;
+    this.ground.machine.pool.reserve?.readmit(mailbox.index);
     this.ground.shell.pollSet.rewire(mailbox);
     mailbox.asking.paused = undefined;
     this.ground.host.program.queues.attach(mailbox);

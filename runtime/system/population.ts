@@ -299,7 +299,8 @@ export class Population {
   }
 
   slabsFree(): number {
-    return arenaTable(this.memory.arena).refs.filter((count) => count === 0).length;
+    const { arena } = this.memory;
+    return arenaTable(arena).refs.filter((count, k) => count === 0 && k < arena.ordinary).length;
   }
 
   sparesReady(): number {

@@ -4,13 +4,16 @@ import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { handsBytes } from '#native/lanes/hand.ts';
 import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { registerBytes } from '#native/lanes/register.ts';
-import { createArena } from '#native/lanes/slab.ts';
+import { createArena, HANDLE_INDEX } from '#native/lanes/slab.ts';
 import { wakersBytes } from '#native/lanes/wakers.ts';
 import { openAskBytes } from '../mailbox/asks.ts';
 import { SLAB_DEFAULTS, type SlabSettings } from '../spec.ts';
 
+const reserveFor = (count: number): number =>
+  Math.max(0, Math.min(2 * count, 2 * SLAB_DEFAULTS.count, HANDLE_INDEX - count));
+
 export const sharedMemory = (
-  { count, bytes }: SlabSettings = SLAB_DEFAULTS,
+  { count, bytes, reserve = reserveFor(count) }: SlabSettings = SLAB_DEFAULTS,
   threads: number,
   actors: number,
 ) => ({
@@ -20,7 +23,7 @@ export const sharedMemory = (
   loads: new SharedArrayBuffer(4 * actors),
   custody: new SharedArrayBuffer(custodyBytes(threads)),
   openAsks: mappedMemory(openAskBytes(actors)),
-  arena: createArena(count, bytes, threads),
+  arena: createArena(count, bytes, threads, { count: reserve, actors }),
 });
 
 /** Enough to make V8 collect soon. */

@@ -47,6 +47,7 @@ const laneOf = ({ setup, machine }: Ground, link: Link): Lane => {
 
 const outputOf = (ground: Ground, link: Link, lane = laneOf(ground, link)): OutLane => {
   const { onFull, answersOnly, confirmed } = link;
+  lane.receiver = link.to;
   const known = confirmed && { confirmed: new Confirmations(confirmed) };
   return { lane, onFull, answersOnly, ...known };
 };
@@ -112,6 +113,7 @@ export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {
   const received = wiring.links.to(index);
   const hand = new Hand(setup.hands, index, attempts);
   hand.ownStep(false); // The previous incarnation may have died with this flag set.
+  machine.pool.reserve?.readmit(index);
   const routes = routesOf(place, loaded, hand);
   const poison = poisonOf(hand, received);
   const ends = { inputs: [] as Lane[], receipts: new Receipts(), routes };

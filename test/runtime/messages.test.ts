@@ -265,7 +265,7 @@ test('a message without a place in its layout crashes its sender, naming kind an
 
 test('slabs run short and everything still arrives', async () => {
   driver = openDriver();
-  const slabs = { count: 4, bytes: 65_536 };
+  const slabs = { count: 4, bytes: 65_536, reserve: 0 };
   system = await testSystem([actor('echo', fixture('echo')), driver.spec], { slabs });
   const rows = new Uint8Array(60_000).fill(1);
   for (let k = 0; k < 10; k++) {
@@ -290,7 +290,7 @@ test.each([1, 2, 3])(
     driver = openDriver('driver', ['relay']);
     const echo = actor('echo', fixture('echo'));
     const relay = actor('relay', fixture('relay'));
-    const slabs = { count, bytes: 65_536 };
+    const slabs = { count, bytes: 65_536, reserve: 0 };
     system = await testSystem([echo, relay, driver.spec], { slabs });
     const rows = new Uint8Array(60_000).fill(1);
     for (let k = 0; k < 5; k++) {

@@ -37,7 +37,7 @@ test('an io adapter sees the system, uses the pool and has a directory of its ow
 });
 
 test('a view stays whole until the io call of its step has ended, and its slab comes back', async () => {
-  const [s, d] = await withViewer({ slabs: { count: 2, bytes: 65_536 } });
+  const [s, d] = await withViewer({ slabs: { count: 2, bytes: 65_536, reserve: 0 } });
   const fill = (n: number) => ({
     do: 'tell' as const,
     to: 'viewer',

@@ -6,7 +6,7 @@ import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { random } from '#test/kit/simulator/random.ts';
 import { fakeNetwork, turns } from './fake-network.ts';
-import { type FakeNode, startNode } from './fake-node.ts';
+import { type FakeNode, type Limits, startNode } from './fake-node.ts';
 import { type Step, to } from './obedient.ts';
 
 const made = temporaryFolder('crossings-');
@@ -41,7 +41,7 @@ const outcome = (name: Name, script: (fx: Fx, resume: object) => void): Promise<
 const ask = (from: Name, whom: Name, size = 0): Promise<string> =>
   outcome(from, (fx, resume) => fx.ask(to(whom), { kind: 'fetch', size }, resume, NEVER_MS));
 
-const openPair = async (slabs?: number, offHeapMb?: number) => {
+const openPair = async (limits?: Limits) => {
   const network = fakeNetwork(random(1));
   const errors: string[] = [];
   const notes: Record<string, number[]> = { ann: [], amy: [], bob: [], ben: [] };
@@ -62,7 +62,7 @@ const openPair = async (slabs?: number, offHeapMb?: number) => {
   const begin = async (me: string): Promise<void> => {
     const nodes = { me, all, keyFile, unreachableMs: NEVER_MS };
     const crashed = (text: string): void => void errors.push(text);
-    running.set(me, await startNode(me, nodes, lines, network.open(me), crashed, slabs, offHeapMb));
+    running.set(me, await startNode(me, nodes, lines, network.open(me), crashed, limits));
   };
   const meet = (): Promise<unknown> =>
     until(async () => {
@@ -91,7 +91,7 @@ test('an actor that had ended for good is reached again after the restart of its
 });
 
 test('a message or an answer that no frame can hold fails, and later ones arrive', async () => {
-  const { errors } = await openPair(600);
+  const { errors } = await openPair({ slabs: 600 });
   const LARGE = 17 << 20;
   const deliver = (n: number, size: number): Promise<string> =>
     outcome('ann', (fx, resume) =>
@@ -117,7 +117,7 @@ const flood = (from: Name, whom: Name, count: number, size: number): Promise<voi
   });
 
 test('a node that has run out of slabs keeps to its credit, and loses nothing', async () => {
-  const { errors, notes } = await openPair(8);
+  const { errors, notes } = await openPair({ slabs: 8 });
   await Promise.all([ask('bob', 'amy'), ask('ann', 'bob')]);
   suspend('amy');
   await flood('bob', 'amy', 12, 60_000);
@@ -226,7 +226,7 @@ test('messages of actors that were left when an actor ended for good do not reac
 });
 
 test('large answers wait in their sender while the connection is congested', async () => {
-  const { network, errors } = await openPair(8);
+  const { network, errors } = await openPair({ slabs: 8 });
   network.congest('away', 'home', true);
   // All questions are with bob before he answers the first.
   suspend('bob');
@@ -246,7 +246,7 @@ test('large answers wait in their sender while the connection is congested', asy
 });
 
 test('large answers that pile up for a slow asker fail instead of filling the memory', async () => {
-  const { errors } = await openPair(8, 1);
+  const { errors } = await openPair({ slabs: 8, offHeapMb: 1 });
   for (let round = 0; round < 2; round++) {
     suspend('bob');
     const asked = Array.from({ length: 20 }, () => ask('ann', 'bob', 60_000));
@@ -263,7 +263,7 @@ test('large answers that pile up for a slow asker fail instead of filling the me
 });
 
 test('a message that needs one slab does not wait because a neighbour needs five', async () => {
-  const { notes } = await openPair(8);
+  const { notes } = await openPair({ slabs: 8 });
   suspend('bob');
   await flood('amy', 'bob', 12, 300_000);
   await until(() => nodeOf('bob').isBlocked('amy'));
@@ -276,7 +276,7 @@ test('a message that needs one slab does not wait because a neighbour needs five
 test.each(['goes on', 'crashes'])(
   'an actor that waits for slabs holds up its sender until it %s',
   async (how) => {
-    const { errors, notes } = await openPair(8, 1);
+    const { errors, notes } = await openPair({ slabs: 8, offHeapMb: 1 });
     suspend('bob');
     // Each of these takes five slabs, which leaves three for ann.
     await flood('amy', 'bob', 12, 300_000);
@@ -296,3 +296,37 @@ test.each(['goes on', 'crashes'])(
     expect(errors).toEqual([]);
   },
 );
+
+test('results come back while the backlog for the other node holds every ordinary slab', async () => {
+  const { notes, errors } = await openPair({ slabs: 40, reserve: 1 });
+  suspend('bob');
+  await flood('ann', 'bob', 10, 6_000);
+  await flood('ann', 'bob', 1, 1 << 20);
+  // The credit is used up now, so the backlog that follows must not take the reserve.
+  await until(() => nodeOf('bob').isBlocked('ann'));
+  await ask('amy', 'ben');
+  await flood('ann', 'bob', 50, 60_000);
+  await flood('ben', 'amy', 3, 60_000);
+  await until(() => notes.amy!.length === 3);
+  expect(errors).toEqual([]);
+});
+
+test('a sender that waits for one mailbox keeps nobody from another, up to a bound', async () => {
+  const { notes, errors } = await openPair();
+  suspend('bob');
+  await flood('ann', 'bob', 10, 6_000);
+  await until(() => nodeOf('bob').isBlocked('ann'));
+  await flood('ann', 'ben', 3, 1 << 20);
+  await run('ann', () => {});
+  expect(await ask('amy', 'ben')).toBe('ok');
+  await flood('ann', 'ben', 140, 1 << 20);
+  await until(() => nodeOf('ben').warnings.some((text) => text.includes('held up')));
+  expect(nodeOf('ann').isBlocked('ann')).toBe(true);
+  suspend('bob', false);
+  await until(() => notes.ben!.length === 143);
+  // Credit that was returned twice would let the sender exceed it now.
+  suspend('ben');
+  await flood('ann', 'ben', 20, 1 << 20);
+  await turns(100);
+  expect([nodeOf('ann').isBlocked('ann'), errors]).toEqual([true, []]);
+});

@@ -30,6 +30,12 @@ export type Line = {
   readonly cameLater?: boolean;
 };
 
+export type Limits = {
+  readonly slabs?: number;
+  readonly reserve?: number;
+  readonly offHeapMb?: number;
+};
+
 const placesOf = (me: string, nodes: Nodes, lines: readonly Line[]): readonly ActorPlace[] =>
   [
     ...nodes.all.flatMap(({ name }) =>
@@ -42,8 +48,8 @@ const placesOf = (me: string, nodes: Nodes, lines: readonly Line[]): readonly Ac
     }),
   ].map((place, index) => ({ ...place, index, thread: 0, mailbox: MAILBOX }));
 
-const memoryFor = (actors: number, slabs: number) => ({
-  ...sharedMemory({ count: slabs, bytes: 65_536 }, 1, actors),
+const memoryFor = (actors: number, slabs: number, reserve: number) => ({
+  ...sharedMemory({ count: slabs, bytes: 65_536, reserve }, 1, actors),
   sight: {
     control: new SharedArrayBuffer(controlBytes()),
     ring: new SharedArrayBuffer(ringBytes()),
@@ -76,16 +82,17 @@ export const startNode = async (
   lines: readonly Line[],
   network: typeof openNetwork,
   crashed: (text: string) => void,
-  slabs = 64,
-  offHeapMb?: number,
+  { slabs = 64, reserve = 0, offHeapMb }: Limits = {},
 ) => {
   const places = [...placesOf(me, nodes, lines)];
-  const memory = memoryFor(places.length + GUESTS, slabs);
+  const memory = memoryFor(places.length + GUESTS, slabs, reserve);
   const register = openRegister(memory.register);
   const own = places.filter(({ at }) => at === undefined).map(({ index }) => index);
   const module = (name: string) => lines.find((line) => line.name === name);
   const { guests, main } = guestsIn(places);
+  const warnings: string[] = [];
   const post = (event: ThreadEvent): void => {
+    if (event.kind === 'log' && event.level === 'warn') warnings.push(event.text);
     if (event.kind === 'linked') thread.attach(event.link);
     if (event.kind === 'log' && event.level === 'error') crashed(`${me}: ${event.text}`);
     if (event.kind === 'crash') {
@@ -143,6 +150,7 @@ export const startNode = async (
   await openLines(thread as unknown as Ground, nodes, declarations, network);
   return {
     register,
+    warnings,
     guests,
     /** Ends an actor that was started at run time, and frees its place. */
     remove: async (path: string): Promise<void> => {

@@ -11,7 +11,7 @@ const clog: Step = ({ fx, to }) => {
   }
 };
 const passOn: Step = ({ fx, to, message }) => fx.tell(to('viewer'), message as never);
-const slabs = { count: 1, bytes: 65_536 };
+const slabs = { count: 1, bytes: 65_536, reserve: 0 };
 
 /** `store` waits for the only slab, and has moved the notes 0 to 4 out of its lane. */
 const evacuated = async (
@@ -49,11 +49,10 @@ const evacuated = async (
   return { ...stage, passed, numbers, dead: () => stage.system.deadLetters().byReason };
 };
 
-test('one that crashes the actor is retried unchanged, then is poison, and the others follow in order', async (context) => {
+test('one that crashes the actor is retried, then is poison, and the others follow in order', async (context) => {
   const note: Step = ({ fx, to, message }) => {
     fx.tell(to('viewer'), message as never);
     if (message.n !== 1 && message.n !== 2) return;
-    Object.assign(message, { n: 7 });
     throw new Error('a bad note');
   };
   const mailbox = { depth: 64, onFull: 'backpressure', attempts: 3 } as const;
@@ -62,6 +61,20 @@ test('one that crashes the actor is retried unchanged, then is poison, and the o
   expect(await stage.passed()).toEqual([0, 3, 4, 9]);
   expect(stage.heard('up', 'store')).toHaveLength(1 + 2 * 3);
   expect([stage.dead(), stage.numbers().depth]).toEqual([{ poison: 2 }, 0]);
+});
+
+test('a retry gets the bytes that were sent, although the crashed step has changed them', async (context) => {
+  const parcel: Step = ({ message, say }) => {
+    say('byte', (message.rows as Uint8Array)[0]!++);
+    throw new Error('a bad parcel');
+  };
+  const stage = await evacuated(context, { on: { note: passOn, parcel } });
+  stage.run('shop', ({ fx, to }) => {
+    fx.tell(to('pair/store'), { kind: 'parcel', n: 0, key: '', rows: Uint8Array.of(7) });
+  });
+  await stage.until(async () => (await stage.system.inside.inspect('pair.store')).own === 6);
+  await stage.passed();
+  expect(stage.heard('byte').map(({ data }) => data)).toEqual([7, 7]);
 });
 
 test('they survive a restart that a sibling has caused', async (context) => {
@@ -124,4 +137,18 @@ test('least-loaded counts them', async (context) => {
   });
   const second = () => system.metrics().actors.find(({ path }) => path === 'crew.crew-2')!;
   await until(() => second().counters.notes === 6);
+});
+
+test('the waiting output of a completed step is a dead letter if the io crashes the actor', async (context) => {
+  const children = [puppet('viewer'), puppet('store', { sends: ['viewer'], thread: 'viewer' })];
+  const stage = await staged(context, children, { slabs });
+  await stage.system.inside.suspend('viewer');
+  stage.run('store', ({ fx, to }) => {
+    for (const n of [1, 2, 3]) {
+      fx.tell(to('viewer'), { kind: 'parcel', n, key: '', rows: new Uint8Array(60_000) });
+    }
+    fx.io('sleep', 1n as never); // Its promise rejects.
+  });
+  await stage.wait('up', 2, 'store');
+  expect(stage.system.deadLetters().byReason).toEqual({ 'actor-stopped': 2 });
 });

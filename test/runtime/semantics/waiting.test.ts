@@ -83,7 +83,7 @@ test('a delivery that moved out of its lane while its receiver waited for a slab
       }),
       puppet('shop', { sends: ['store', 'viewer'] }),
     ],
-    { slabs: { count: 1, bytes: 65_536 } },
+    { slabs: { count: 1, bytes: 65_536, reserve: 0 } },
   );
   stage.run('shop', parcel('viewer', 1));
   await stage.wait('parcel');
@@ -125,7 +125,7 @@ test('an answer that moved out of its lane while its asker waited for a slab can
         },
       }),
     ],
-    { slabs: { count: 1, bytes: 65_536 } },
+    { slabs: { count: 1, bytes: 65_536, reserve: 0 } },
   );
   const asks = `for (const n of [1, 2, 3])
       h.fx.ask(h.to('server'), { kind: 'query', n, key: '' }, { kind: 'a', n }, 60_000, String(n));
@@ -162,4 +162,28 @@ test('a circle is broken by giving up what was told, never an answer', async (co
   await stage.until(() => stage.system.deadLetters().total > 0);
   const given = stage.system.deadLetters().newest.map(({ kind }) => kind);
   expect(new Set(given)).toEqual(new Set(['note']));
+});
+
+test('a backlog that holds every ordinary slab keeps no large message from another actor', async (context) => {
+  const parcel: Step = ({ say }) => say('parcel');
+  const children = [
+    puppet('stuck'),
+    puppet('free', { on: { parcel }, thread: 'stuck' }),
+    puppet('first', { sends: ['stuck'] }),
+    puppet('second', { sends: ['free'], thread: 'first' }),
+  ];
+  const stage = await staged(context, children, { slabs: { count: 2, bytes: 65_536 } });
+  const { inside } = stage.system;
+  await inside.suspend('stuck');
+  stage.run('first', ({ fx, to }) => {
+    for (let n = 0; n < 10; n++)
+      fx.tell(to('stuck'), { kind: 'parcel', n, key: '', rows: new Uint8Array(60_000) });
+  });
+  await stage.until(async () => (await inside.inspect('first')).held === 7);
+  stage.run('second', ({ fx, to }) => {
+    for (let n = 0; n < 100; n++)
+      fx.tell(to('free'), { kind: 'parcel', n, key: '', rows: new Uint8Array(60_000) });
+  });
+  await stage.wait('parcel', 100, 'free');
+  await inside.resume('stuck');
 });
