@@ -147,10 +147,7 @@ class Running {
     const limits = { silentMs: spec.silentMs ?? SILENT_MS, offHeapMb: spec.offHeapMb };
     this.watchdog = watchOver(this.population, limits, {
       faulty: (thread, text, stack) => void this.terminate(thread, 'faulty', text, stack),
-      circle: (members, discarded) => {
-        const paths = members.map((m) => m.place.path);
-        this.report({ kind: 'deadlock', paths, discarded });
-      },
+      circle: (paths, discarded) => this.report({ kind: 'deadlock', paths, discarded }),
       starved: ({ place }, forMs) =>
         this.log('warn', starvedText(forMs, this.population.slabsFree()), place.path),
     });

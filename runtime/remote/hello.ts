@@ -4,6 +4,15 @@ import { LAYOUT } from './records.ts';
 import type { Stage } from './stage.ts';
 import { fingerprintOf } from './wire.ts';
 
+/** An actor, or its stand-in on another node. */
+export type Vertex = { readonly node: string; readonly path: string };
+/** An actor or a stand-in waits for room at `on`, or a stand-in for the credit that `on` holds. */
+export type Wait = {
+  readonly who: Vertex;
+  readonly on: Vertex;
+  readonly kind: 'actor' | 'stand-in' | 'credit';
+};
+
 export type Hello = {
   readonly session: number;
   /** The receiver's session id, as last seen by the sender. */
@@ -20,6 +29,8 @@ export type Hello = {
   readonly self?: { readonly name: string; readonly address: string; readonly atMs: number };
   /** How far the receiver's clock was ahead of the sender's, going by the last greeting that the sender has read. */
   readonly leadMs?: number;
+  /** Who has been blocked for long, as far as the sender sees (wait-graph.ts). */
+  readonly waits?: readonly Wait[] | undefined;
   /** All actors in the sender's tree. Those that run on the sender have a fingerprint. */
   readonly actors: readonly { readonly path: string; readonly fingerprint?: string }[];
   /** The places of the receiver's actors whose layouts the sender requests, because their fingerprints differ from its own. */
@@ -30,7 +41,7 @@ export type Hello = {
 /** `wanted`: the places of our actors whose layouts the other side has asked for. */
 export const helloOf = (
   stage: Stage,
-  given: Pick<Hello, 'session' | 'known' | 'wants' | 'leadMs'>,
+  given: Pick<Hello, 'session' | 'known' | 'wants' | 'leadMs' | 'waits'>,
   wanted: readonly number[],
 ): Hello => ({
   ...{ ...given, layout: LAYOUT, hearsNoRoom: true, takesGuests: true, loads: stage.balanced() },

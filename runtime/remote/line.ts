@@ -55,7 +55,7 @@ export class Line implements Way, Outbox {
   private readonly debts = new Debts((item) => this.post(item));
   /** For each actor here, the incarnation before which no end remains to be reported to the peer. */
   private readonly announced = new Map<number, number>();
-  private readonly credit: Overdraft;
+  readonly credit: Overdraft;
   private outbox: Item[] = [];
   private outboxBytes = 0;
   /** There is a question or an answer in the outbox. */
@@ -137,9 +137,9 @@ export class Line implements Way, Outbox {
   }
 
   /** `wanted`: the places of our actors whose layouts the other side has asked for. */
-  greet(wanted: readonly number[] = []): void {
-    const { stage, session, theirs: known, leadMs } = this;
-    const hello = helloOf(stage, { session, known, leadMs, wants: this.roster.wants() }, wanted);
+  greet(wanted: readonly number[] = [], waits?: Hello['waits']): void {
+    const { stage, session, theirs: known, leadMs, roster } = this;
+    const hello = helloOf(stage, { session, known, leadMs, waits, wants: roster.wants() }, wanted);
     this.write(Buffer.concat([Buffer.from([HELLO]), Buffer.from(jsonOf(hello))]));
   }
 

@@ -3,13 +3,15 @@ import { readSeed } from '#native/crypto.ts';
 import type { Declaration } from '../actor.ts';
 import type { Network } from '../p2p/network.ts';
 import type { Nodes } from '../spec.ts';
+import type { ThreadControl } from '../system/thread.ts';
 import type { Outbox } from './attention.ts';
 import { type ChannelSettings, openChannels } from './channels.ts';
-import { comparing, GREETING_MS } from './disagreements.ts';
+import { type Compare, comparing, GREETING_MS } from './disagreements.ts';
 import { Line } from './line.ts';
 import { listeningOf } from './listening.ts';
 import { type Ground, Stage } from './stage.ts';
 import { Absences, isOfAddress, listenError, otherKeyText, strangerText } from './troubles.ts';
+import { WaitGraph } from './wait-graph.ts';
 import { FRAME_BYTES_MAX } from './wire.ts';
 
 const PROTOCOL = '/cybermesh/actors/1';
@@ -35,27 +37,40 @@ const keepGreeting = ({ shell }: Ground, lines: readonly Line[]): void => {
   }, GREETING_MS).unref();
 };
 
+const linesTo = (
+  others: Nodes['all'],
+  stage: Stage,
+  graph: WaitGraph,
+  send: (node: string, frame: Uint8Array) => void,
+): ReadonlyMap<string, Line> =>
+  new Map(
+    others.map((node) => {
+      const compare = comparing(stage, stage.self().name, node);
+      const greeted: Compare = (hello, misfits) => {
+        graph.heard(node.name, hello);
+        compare(hello, misfits);
+      };
+      return [node.name, new Line(node.name, stage, (frame) => send(node.name, frame), greeted)];
+    }),
+  );
+
 /**
  * Listens and maintains a line to each other node. Rejects with a ListenError if the address cannot be bound. Tests pass a network
- * with random faults as `open`.
+ * with random faults as `open`. Resolves to the search for deadlocks between nodes.
  */
 export const openLines = async (
   ground: Ground,
   { me, all, keyFile, unreachableMs }: Nodes,
   declarations: ReadonlyMap<number, Declaration>,
   open: (settings: ChannelSettings) => Promise<Pick<Network, 'send'>> = openChannels,
-): Promise<void> => {
+): Promise<ThreadControl['circle']> => {
   const listening = await listeningOf(all.find(({ name }) => name === me)!);
   // Stand-ins need no flight recorder, because they only forward the messages of other actors.
   const host = { ...ground.host, flightMessages: 0 };
   const stage = new Stage({ ...ground, host }, declarations);
   const others = all.filter(({ name }) => name !== me);
-  const lines = new Map(
-    others.map((node) => {
-      const write = (frame: Uint8Array): void => network.send(node.name, frame);
-      return [node.name, new Line(node.name, stage, write, comparing(stage, me, node))] as const;
-    }),
-  );
+  const graph = new WaitGraph(stage);
+  const lines = linesTo(others, stage, graph, (name, frame) => network.send(name, frame));
   const isRestarted = others.some(({ name }) => stage.incarnation(stage.programOf(name)) > 0);
   const absences = new Absences(me, listening, isRestarted, (text) => stage.log('warn', text));
   const miss = (): void => {
@@ -102,4 +117,5 @@ export const openLines = async (
   }).catch((fault: Error) => {
     throw isOfAddress(fault) ? listenError(me, listening, fault) : fault;
   });
+  return (blocked) => graph.search(blocked, [...lines.values()]);
 };

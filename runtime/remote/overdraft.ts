@@ -49,6 +49,20 @@ export class Overdraft {
     else this.repay(to, item);
   }
 
+  /** For each receiver that the peer may have no credit for, the stand-in that holds most of it. */
+  holders(): ReadonlyMap<number, number> {
+    const holders = new Map<number, number>();
+    for (const to of this.credit.short()) {
+      let most = 0;
+      for (const standIn of this.standIns.values()) {
+        const bytes = this.unpaid(standIn, to).reduce((sum, item) => sum + costOf(item), 0);
+        if (bytes > most) holders.set(to, standIn.index);
+        most = Math.max(most, bytes);
+      }
+    }
+    return holders;
+  }
+
   private repay(to: number, item: Item): void {
     const n = this.credit.taken(to, costOf(item));
     if (n > 0) this.peer.send(plainItem('taken', to, { n }));
@@ -73,15 +87,23 @@ export class Overdraft {
   }
 
   private advance(standIn: Mailbox, to: number): void {
+    if (this.bytes >= OVERDRAFT_BYTES) return this.warn(standIn);
+    for (const item of this.unpaid(standIn, to)) {
+      this.advanced.add(item);
+      this.bytes += costOf(item);
+      this.repay(to, item);
+    }
+  }
+
+  /** The messages in a stand-in's queue that still hold credit of this receiver. */
+  private unpaid(standIn: Mailbox, to: number): readonly Item[] {
+    const items: Item[] = [];
     for (const { message } of standIn.local.pushed()) {
       const own = message as Own;
       const holdsCredit = own.kind === '\0say' || (own.kind === '\0records' && own.isLast);
-      if (this.bytes >= OVERDRAFT_BYTES) return this.warn(standIn);
-      if (!holdsCredit || own.to !== to || this.advanced.has(own.item)) continue;
-      this.advanced.add(own.item);
-      this.bytes += costOf(own.item);
-      this.repay(to, own.item);
+      if (holdsCredit && own.to === to && !this.advanced.has(own.item)) items.push(own.item);
     }
+    return items;
   }
 
   private warn({ path }: Mailbox): void {

@@ -92,6 +92,10 @@ export class Stage {
     );
   }
 
+  isStandIn(actor: number): boolean {
+    return this.ground.setup.places[actor]!.at !== undefined;
+  }
+
   /** True if the actor was started at run time. */
   cameLater(actor: number): boolean {
     return this.ground.setup.places[actor]!.origin !== undefined;

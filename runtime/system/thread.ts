@@ -192,6 +192,8 @@ export type ThreadControl = {
   part(actors: readonly number[]): boolean;
   /** Gives the thread of the stand-ins the protocols of this node's actors. The thread then connects to the other nodes. */
   spread(declarations: readonly (readonly [number, Declaration])[]): Promise<void>;
+  /** Tells the other nodes who has long waited for whom here. Returns a deadlock between nodes that this one has to break. */
+  circle(blocked: ReadonlyMap<number, number>): Circle | undefined;
   /** Opens the io and starts the core of one actor. `start` is the number of this start (`Member.starts`). */
   open(actor: number, start?: number): Promise<void>;
   /** Calls the core's drain, or returns false if it has none. An 'ended' event reports the end of the drain. */
@@ -273,6 +275,9 @@ export type ThreadEvent =
   | { readonly kind: 'dead'; readonly letter: DeadLetter }
   /** A message that a live trace shows. */
   | { readonly kind: 'tapped'; readonly line: TapLine };
+
+/** Actors that wait for each other, and the local one whose messages are dropped to end that. */
+export type Circle = { readonly first: number; readonly paths: readonly string[] };
 
 /** A thread's interface to the main thread. */
 export type Outside = {

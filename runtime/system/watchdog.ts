@@ -9,7 +9,7 @@ import { monotonicMs } from '#native/clock.ts';
 import { withDeadline } from '../thread/port.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
-import type { Beat } from './thread.ts';
+import type { Beat, Circle } from './thread.ts';
 import type { Thread } from './threads.ts';
 
 const BEAT_MS = 1000;
@@ -66,23 +66,37 @@ const tellStarved = (
   }
 };
 
+/** Looks for a circle within this node, and then for one through other nodes. */
+const circleOf = async (
+  population: Population,
+  waits: ReadonlyMap<number, number>,
+): Promise<Circle | undefined> => {
+  const { places } = population.census;
+  const local = circleIn(waits);
+  if (local.length > 0) return { first: local[0]!, paths: local.map((at) => places[at]!.path) };
+  const standIn = [...waits].flat().find((actor) => places[actor]!.at !== undefined);
+  if (standIn === undefined) return undefined;
+  const network = population.threads().find(({ index }) => index === places[standIn]!.thread);
+  return (
+    network && withDeadline(network.control.circle(waits), BEAT_MS, 'circle', { holds: false })
+  );
+};
+
 /** Breaks a circle of actors that have waited for each other for too long. */
 const relieve = async (
   population: Population,
   beats: Map<number, Beat>,
-  told: (members: readonly Member[], discarded: number) => void,
+  told: (paths: readonly string[], discarded: number) => void,
 ): Promise<void> => {
   const waits = new Map<number, number>();
   for (const beat of beats.values()) {
     for (const s of beat.suspended) if (s.on >= 0 && s.forMs > CIRCLE_MS) waits.set(s.actor, s.on);
   }
-  const circle = circleIn(waits).map((index) => population.census.member(index));
-  const first = circle[0];
-  const thread = first === undefined ? undefined : population.thread(first);
-  if (first === undefined || !thread?.alive()) return;
+  const circle = await circleOf(population, waits);
+  const thread = circle && population.thread(population.census.member(circle.first));
+  if (circle === undefined || !thread?.alive()) return;
   beats.delete(thread.index);
-  const discarded = thread.control.relieve(first.place.index);
-  told(circle, await withDeadline(discarded, BEAT_MS, 'relieve'));
+  told(circle.paths, await withDeadline(thread.control.relieve(circle.first), BEAT_MS, 'relieve'));
 };
 
 export type Limits = {
@@ -262,7 +276,7 @@ export const watchOver = (
   on: {
     /** Called with a thread that must be terminated and treated as crashed. */
     readonly faulty: Faulty;
-    readonly circle: (members: readonly Member[], discarded: number) => void;
+    readonly circle: (paths: readonly string[], discarded: number) => void;
     /** Called with an actor that has waited too long for a slab. */
     readonly starved: (member: Member, forMs: number) => void;
   },

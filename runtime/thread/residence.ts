@@ -144,12 +144,14 @@ export class Residence implements ThreadControl {
     return hasParted;
   }
 
+  circle: ThreadControl['circle'] = () => undefined;
+
   async spread(declarations: readonly (readonly [number, Declaration])[]): Promise<void> {
     const { openLines } = await import('../remote/lines.ts'); // This also loads libp2p.
     await this.loading;
     const { host, machine, setup, wiring, shell, loaded, mailboxes, telling, outside } = this;
     const ground = { host, machine, setup, wiring, shell, loaded, mailboxes, telling, outside };
-    await openLines(ground, setup.nodes!, new Map(declarations));
+    this.circle = await openLines(ground, setup.nodes!, new Map(declarations));
   }
 
   open(actor: number, start?: number): Promise<void> {
