@@ -33,7 +33,7 @@ const isTold = ({ to, ask }: Entry): boolean => to === undefined && ask === 0;
 
 export class HeldMessages {
   length = 0;
-  /** When the actor began to wait, on the performance clock. */
+  /** Since when no message has left, on the performance clock. */
   sinceMs = 0;
   private items: Held[] = [];
   private waiters: (() => void)[] = [];
@@ -97,6 +97,7 @@ export class HeldMessages {
     }
     if (sent > 0) this.items.splice(0, sent);
     this.length = this.items.length;
+    if (sent > 0 && this.length > 0) this.sinceMs = performance.now();
     out.setTrace(own.trace);
     out.deadline = own.deadline;
     out.span1 = own.span1;

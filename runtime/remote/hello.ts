@@ -6,7 +6,7 @@ import { fingerprintOf } from './wire.ts';
 
 /** An actor, or its stand-in on another node. */
 export type Vertex = { readonly node: string; readonly path: string };
-/** An actor or a stand-in waits for room at `on`, or a stand-in for the credit that `on` holds. */
+/** An actor or a stand-in waits for room at `on`, or a stand-in for credit from its actor. */
 export type Wait = {
   readonly who: Vertex;
   readonly on: Vertex;

@@ -49,18 +49,9 @@ export class Overdraft {
     else this.repay(to, item);
   }
 
-  /** For each receiver that the peer may have no credit for, the stand-in that holds most of it. */
-  holders(): ReadonlyMap<number, number> {
-    const holders = new Map<number, number>();
-    for (const to of this.credit.short()) {
-      let most = 0;
-      for (const standIn of this.standIns.values()) {
-        const bytes = this.unpaid(standIn, to).reduce((sum, item) => sum + costOf(item), 0);
-        if (bytes > most) holders.set(to, standIn.index);
-        most = Math.max(most, bytes);
-      }
-    }
-    return holders;
+  /** The actors for which the peer may be out of credit. */
+  short(): readonly number[] {
+    return this.credit.short();
   }
 
   private repay(to: number, item: Item): void {
@@ -75,35 +66,27 @@ export class Overdraft {
   private look(): void {
     this.looking = undefined;
     if (this.bytes === 0) this.hasWarned = false;
-    for (const to of this.credit.short()) {
-      this.lookSoon();
-      if (this.stage.workOf(to) > 0) continue;
-      const awaited = [...this.standIns.values()].map((one) => one.held.first()?.receiver);
-      if (awaited.includes(to)) continue; // It only looks idle, and a message for it waits for a slab.
-      for (const standIn of this.standIns.values()) {
-        if (standIn.held.length > 0) this.advance(standIn, to);
-      }
+    const short = this.credit.short();
+    if (short.length > 0) this.lookSoon();
+    const blocked = [...this.standIns.values()].filter(({ held }) => held.length > 0);
+    // A receiver only looks idle if a message for it waits for a slab.
+    const isIdle = (to: number): boolean =>
+      this.stage.workOf(to) === 0 && blocked.every(({ held }) => held.first()!.receiver !== to);
+    for (const to of blocked.length > 0 ? short.filter(isIdle) : []) {
+      for (const standIn of blocked) this.advance(standIn, to);
     }
   }
 
   private advance(standIn: Mailbox, to: number): void {
     if (this.bytes >= OVERDRAFT_BYTES) return this.warn(standIn);
-    for (const item of this.unpaid(standIn, to)) {
-      this.advanced.add(item);
-      this.bytes += costOf(item);
-      this.repay(to, item);
-    }
-  }
-
-  /** The messages in a stand-in's queue that still hold credit of this receiver. */
-  private unpaid(standIn: Mailbox, to: number): readonly Item[] {
-    const items: Item[] = [];
     for (const { message } of standIn.local.pushed()) {
       const own = message as Own;
       const holdsCredit = own.kind === '\0say' || (own.kind === '\0records' && own.isLast);
-      if (holdsCredit && own.to === to && !this.advanced.has(own.item)) items.push(own.item);
+      if (!holdsCredit || own.to !== to || this.advanced.has(own.item)) continue;
+      this.advanced.add(own.item);
+      this.bytes += costOf(own.item);
+      this.repay(to, own.item);
     }
-    return items;
   }
 
   private warn({ path }: Mailbox): void {

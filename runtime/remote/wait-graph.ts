@@ -54,8 +54,9 @@ export class WaitGraph {
     }
     const waits = [...own.values()];
     for (const line of lines) {
-      for (const [to, holder] of line.credit.holders()) {
-        waits.push({ who: vertex(to, line.name), on: vertex(holder), kind: 'credit' });
+      // Whoever holds the credit, it comes back if its receiver goes on (overdraft.ts).
+      for (const to of line.credit.short()) {
+        waits.push({ who: vertex(to, line.name), on: vertex(to), kind: 'credit' });
       }
     }
     for (const line of lines) if (line.isUp) line.greet([], waits);

@@ -1,31 +1,33 @@
 /** A thread's answer to the watchdog's ping. */
 import { monotonicMs } from '#native/clock.ts';
 import { isChoked } from '#native/lanes/choking.ts';
+import type { Lane } from '#native/lanes/lane.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
-import type { LinkTable } from '../system/link-table.ts';
 import type { Beat } from '../system/thread.ts';
 
+/** Any actor may free a slab, so a wait for one is blamed on the receiver only after this long. */
+const SLAB_WAIT_MS = 10_000;
+
+const dependsOnReceiver = (lane: Lane, forMs: number): boolean => {
+  if (!lane.starved || isChoked(lane)) return true;
+  return forMs > SLAB_WAIT_MS && lane.slabs?.reserve?.isOpenTo(lane.receiver) === false;
+};
+
 /** Returns the receiver or slab that an actor is blocked on, if any. */
-const suspensionOf = (mailbox: Mailbox, links: LinkTable): Beat['suspended'] => {
+const suspensionOf = (mailbox: Mailbox): Beat['suspended'] => {
   const lane = mailbox.held.first();
   if (lane === undefined) return [];
-  const link = links.from(mailbox.index).find((l) => l.memory === lane.control.buffer);
-  const on = lane.starved && !isChoked(lane) ? -1 : (link?.to ?? -1);
-  return [{ actor: mailbox.index, on, forMs: performance.now() - mailbox.held.sinceMs }];
+  const forMs = performance.now() - mailbox.held.sinceMs;
+  return [{ actor: mailbox.index, on: dependsOnReceiver(lane, forMs) ? lane.receiver : -1, forMs }];
 };
 
 /** `longestMs` is the longest pass of the shell since the last beat. */
-export const beatOf = (
-  open: readonly Mailbox[],
-  links: LinkTable,
-  sentMs: number,
-  longestMs: number,
-): Beat => {
+export const beatOf = (open: readonly Mailbox[], sentMs: number, longestMs: number): Beat => {
   const { heapUsed: heapBytes, arrayBuffers: arrayBufferBytes } = process.memoryUsage();
   return {
     lagMs: Math.max(0, monotonicMs() - sentMs, longestMs),
     ...{ heapBytes, arrayBufferBytes },
-    suspended: open.flatMap((m) => suspensionOf(m, links)),
+    suspended: open.flatMap(suspensionOf),
     openAsks: open.reduce((n, m) => n + m.asking.open, 0),
   };
 };

@@ -205,7 +205,7 @@ export class Residence implements ThreadControl {
     this.custody.identify();
     this.host.evacuated.forgetEnded((actor) => this.host.gone(actor) && !this.mailboxes.has(actor));
     const open = [...this.mailboxes.values()];
-    return beatOf(open, this.wiring.links, sentMs, this.shell.takeLongestMs());
+    return beatOf(open, sentMs, this.shell.takeLongestMs());
   }
 
   tap(specs: readonly TapSpec[]): void {

@@ -1,6 +1,6 @@
 /** Questions, credit, large messages and restarts in combination, between two nodes in this process. */
 import path from 'node:path';
-import { afterAll, afterEach, expect, test } from 'vitest';
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { writeKeyPair } from '#native/crypto.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -329,4 +329,21 @@ test('a sender that waits for one mailbox keeps nobody from another, up to a bou
   await flood('ann', 'ben', 20, 1 << 20);
   await turns(100);
   expect([nodeOf('ann').isBlocked('ann'), errors]).toEqual([true, []]);
+});
+
+test('a long wait for a slab counts towards a deadlock, but only since the last progress', async () => {
+  const { notes } = await openPair({ slabs: 2, reserve: 2 });
+  suspend('amy');
+  await flood('ann', 'amy', 200, 60_000);
+  const laterMs = performance.now() + 11_000;
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(laterMs);
+  onTestFinished(() => clock.mockRestore());
+  expect(nodeOf('ann').awaitedBy('ann')).toBe('amy');
+  notes.amy!.push = (n) => {
+    if (n === 10) suspend('amy');
+    return Array.prototype.push.call(notes.amy, n);
+  };
+  suspend('amy', false);
+  await until(() => notes.amy!.length > 10);
+  expect(nodeOf('ann').awaitedBy('ann')).toBeUndefined();
 });

@@ -66,10 +66,10 @@ const wait = (who: string, on: string, kind: Wait['kind']): Wait => {
   return { who: from!, on: to!, kind };
 };
 const THEIRS = [
-  wait('a bob', 'b ann', 'credit'),
-  wait('b ann', 'b bob', 'stand-in'),
+  wait('a bob', 'b bob', 'credit'),
   wait('b bob', 'b cid', 'actor'),
-  wait('b cid', 'a ann', 'actor'),
+  wait('b cid', 'b ann', 'actor'),
+  wait('b ann', 'a ann', 'credit'),
 ];
 
 /** What node a finds, on which ann waits for the stand-in of bob. */
@@ -87,7 +87,7 @@ test('nothing is dropped if any link of the cycle is only slow', () => {
 });
 
 test('an actor that only waits for a cycle drops nothing', () => {
-  expect(found(THEIRS.with(3, wait('b cid', 'b bob', 'actor')))).toBeUndefined();
+  expect(found(THEIRS.with(2, wait('b cid', 'b bob', 'actor')))).toBeUndefined();
 });
 
 test.each([[undefined], ['text'], [[null, 7, {}, { who: {}, on: null }]]])(

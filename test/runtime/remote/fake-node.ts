@@ -169,6 +169,11 @@ export const startNode = async (
     /** Whether the actor or stand-in has a message that waits for room or for a slab. */
     isBlocked: (path: string): boolean =>
       thread.ping(0).suspended.some(({ actor }) => places[actor]!.path === path),
+    /** Whom the watchdog takes a blocked actor to wait for; undefined if any slab would do. */
+    awaitedBy: (path: string): string | undefined => {
+      const { on } = thread.ping(0).suspended.find(({ actor }) => places[actor]!.path === path)!;
+      return places[on]?.path;
+    },
     suspend: thread.suspend.bind(thread),
     /** The next crash is mended at once on its thread, or waits for a decision. */
     grant: (may: boolean): void => {
