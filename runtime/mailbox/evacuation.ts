@@ -112,14 +112,14 @@ export class Evacuation {
       const message = inbox.open(lane, at);
       const hasSlabs = pool.copied.length + pool.viewed.length > 0;
       pool.releaseCopied();
-      if (message === undefined) continue;
-      const own = pool.detached(message, copies);
+      const own = message && pool.detached(message, copies);
+      for (const slab of pool.takeViewed()) pool.drop(slab);
+      if (own === undefined) continue;
       const slabBytes = hasSlabs ? messageSize(own) : 0;
-      const context = { ...mailbox.contextOf(message), ...mailbox.asking.ticketFor(key) };
+      const context = { ...mailbox.contextOf(own), ...mailbox.asking.ticketFor(key) };
       const { from, cause } = mailbox.out;
       const origin = { trace: mailbox.out.origin(), cause, from };
       this.keep({ message: own, bytes, slabBytes, ...origin, ...context });
-      for (const index of pool.takeViewed()) pool.drop(index);
       moved++;
       if (!hasSlabs) continue;
       if (evacuated.bytes >= evacuated.bytesMax) {

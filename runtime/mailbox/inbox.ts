@@ -76,7 +76,7 @@ export class Inbox {
       this.mailbox.deadlines.begin(dueMs);
       return true;
     }
-    lane.take(at);
+    this.skip(lane, at, kind);
     this.dead(overdue ? 'expired' : 'cancelled', lane, this.protocol.kinds[kind] ?? '');
     return false;
   }
@@ -94,12 +94,17 @@ export class Inbox {
       hand.delivers(n);
       return true;
     }
-    lane.take(at);
+    this.skip(lane, at, kind);
     if (isFresh) {
       receipts.giveUp({ from, n, gap });
       this.dead('poison', lane, this.protocol.kinds[kind] ?? '');
     } else metrics.count('deliveries_known', 1);
     return false;
+  }
+
+  /** The record is decoded all the same, because only its layout says which slabs have to be given back. */
+  private skip(lane: Lane, at: number, kind: number): void {
+    this.decode(lane, at, kind, this.protocol.receive);
   }
 
   private openReply(lane: Lane, at: number, kind: number): Message | undefined {

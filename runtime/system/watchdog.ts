@@ -290,6 +290,8 @@ export const watchOver = (
       on.starved(population.census.member(actor), forMs),
     );
     void relieve(population, pulse.beats, on.circle).catch(() => {}); // If the thread has ended, the next tick notices.
+    // Not every lost slab is announced: a late answer is dropped unread, and reports of dead letters have a rate limit.
+    sweeping ||= starved.size > 0;
     if (sweeping || population.links.hasDropped) sweeping = population.sweepSlabs() > 0;
   };
   const timer = setInterval(tick, BEAT_MS);

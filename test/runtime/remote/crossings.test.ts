@@ -347,3 +347,22 @@ test('a long wait for a slab counts towards a deadlock, but only since the last 
   await until(() => notes.amy!.length > 10);
   expect(nodeOf('ann').awaitedBy('ann')).toBeUndefined();
 });
+
+// These nodes have no sweep that would find lost slabs.
+test.each(['repeated delivery', 'cancelled question'])(
+  'a %s gives back its slabs',
+  async (what) => {
+    const { notes } = await openPair({ slabs: 4 });
+    const [body, resume] = [bulk(60_000), { kind: 'outcome' }];
+    suspend('amy');
+    await run('ann', (fx) => {
+      if (what === 'repeated delivery') fx.deliver(to('amy'), { kind: 'job', ...body }, 1, resume);
+      else fx.ask(to('amy'), { kind: 'weigh', ...body }, resume, NEVER_MS, 'key');
+    });
+    nodeOf('amy').register.repeat(nodeOf('amy').indexOf('amy'));
+    await run('ann', (fx) => fx.giveUp('key'));
+    suspend('amy', false);
+    await flood('ann', 'amy', 1, 4 * 60_000);
+    await until(() => notes.amy!.length === 1);
+  },
+);

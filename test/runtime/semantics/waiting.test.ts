@@ -187,3 +187,13 @@ test('a backlog that holds every ordinary slab keeps no large message from anoth
   await stage.wait('parcel', 100, 'free');
   await inside.resume('stuck');
 });
+
+test('a slab that was lost without notice is found when an actor waits for it', async (context) => {
+  const children = [puppet('viewer'), puppet('store', { sends: ['viewer'], thread: 'viewer' })];
+  const stage = await staged(context, children, { slabs: { count: 1, bytes: 65_536, reserve: 0 } });
+  stage.run('store', ({ fx, to }) => {
+    Reflect.get(fx, 'host').pool.table.refs[0] = 1;
+    fx.tell(to('viewer'), { kind: 'parcel', n: 1, key: '', rows: new Uint8Array(60_000) });
+  });
+  expect((await stage.wait('parcel')).from).toBe('viewer');
+});
