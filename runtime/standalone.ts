@@ -76,7 +76,11 @@ const checkHeap = (memoryMb: number | undefined): void => {
 };
 
 /** Only values with which no actor could run are refused, because programs that have passed other odd ones must still start. */
-const checkLimits = ({ offHeapMb, flightMessages }: SystemOptions): void => {
+const checkLimits = ({ offHeapMb, flightMessages, slabs }: SystemOptions): void => {
+  const reserve = slabs?.reserve ?? 0;
+  if (!Number.isInteger(reserve) || reserve < 0) {
+    throw new TypeError(`slabs.reserve: expected a number of blocks, not ${reserve}`);
+  }
   if (offHeapMb !== undefined && !(offHeapMb > 0)) {
     const remedy = 'Infinity sets no limit';
     throw new TypeError(`offHeapMb: expected a number above 0, not ${offHeapMb}; ${remedy}`);

@@ -38,7 +38,11 @@ export const createArena = (
   reserve = { count: 0, actors: 0 },
 ): SlabArena => {
   const count = ordinary + reserve.count;
-  if (count > HANDLE_INDEX || bytes % 8 !== 0) throw new RangeError('slabs: count or size');
+  if (count > HANDLE_INDEX || bytes % 8 !== 0) {
+    throw new RangeError(
+      `slabs: at most ${HANDLE_INDEX} with the reserve, each a multiple of 8 bytes`,
+    );
+  }
   const words = TABLE + 2 * count + threads + threads * count + reserve.actors;
   return {
     ordinary,

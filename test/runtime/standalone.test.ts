@@ -55,6 +55,7 @@ test.each([
   [{ children: [], offHeapMb: null as never }, /^offHeapMb: .*not null/],
   [{ children: [], flightMessages: Number.POSITIVE_INFINITY }, /^flightMessages: .*not Infinity/],
   [{ children: [], flightMessages: 0.5 }, /^flightMessages: .*not 0\.5/],
+  [{ children: [], slabs: { count: 8, bytes: 4096, reserve: -1 } }, /^slabs.reserve: .*not -1/],
   [{ children: [], memoryMb: 0 }, /^memoryMb: .*at least 8.*leave it out/],
   [
     { children: [{ name: 'a', module: '', phase: 'upload' }] },
