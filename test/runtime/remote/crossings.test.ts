@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { writeKeyPair } from '#native/crypto.ts';
+import { Overdraft } from '#runtime/remote/overdraft.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { random } from '#test/kit/simulator/random.ts';
@@ -136,9 +137,17 @@ test('a node that has run out of slabs keeps to its credit, and loses nothing', 
   expect(notes.bob).toEqual(Array.from({ length: 1_000 }, (_, n) => n));
 });
 
+/** No credit comes back early, as at the limit of the overdraft or from an earlier release. */
+const withoutOverdraft = (): void => {
+  const advance = vi.spyOn(Overdraft.prototype as unknown as { advance(): void }, 'advance');
+  advance.mockReturnValue();
+  onTestFinished(() => advance.mockRestore());
+};
+
 test('an actor whose credit one sender has used up still gets the answers of others', async () => {
   const { notes } = await openPair();
   await Promise.all([ask('bob', 'amy'), ask('ann', 'bob'), ask('ann', 'ben')]);
+  withoutOverdraft();
   // The stand-in of ann waits for ben, so it returns no credit for what it has to tell bob.
   suspend('ben');
   await flood('ann', 'ben', 20, 3_000);
@@ -179,6 +188,7 @@ test('tells of the program that were left when an actor ended for good do not re
     const message = { kind: 'note', n, bytes: new Uint8Array() };
     home.tell('bob', message);
   };
+  withoutOverdraft();
   // The stand-in of ann waits for ben, so the credit of bob stays used up and the first tell stays on this node.
   suspend('ben');
   await flood('ann', 'ben', 20, 3_000);
@@ -202,6 +212,7 @@ test('tells of the program that were left when an actor ended for good do not re
 test('messages of actors that were left when an actor ended for good do not reach it after the restart of its node', async () => {
   const { network, notes, jobs, begin, meet } = await openPair();
   const [home, away] = [nodeOf('ann'), nodeOf('bob')];
+  withoutOverdraft();
   // The stand-in of ann waits for ben, so the credit of bob stays used up and the messages of amy stay in their lane.
   suspend('ben');
   await flood('ann', 'ben', 20, 3_000);

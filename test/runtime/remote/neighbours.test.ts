@@ -209,12 +209,16 @@ test('a sender that begins anew may deliver beside all that its last life has le
   expect(await counted(away, 'store', 'job', 2_000)).toBe(2_000);
 });
 
-test('least-loaded avoids a member on another node for which told messages wait, until it has handled them', async () => {
+const burden = async (system: System, sender: string): Promise<void> => {
   await away.inside.suspend('crew.crew-1');
-  await run(home, 'sender', ({ fx, to }) => {
+  await run(system, sender, ({ fx, to }) => {
     for (let n = 0; n < 20; n++) fx.tell(to('crew.crew-1'), { kind: 'note', key: '', n, text: '' });
   });
   await until(() => numbersOf(away, 'crew.crew-1')!.depth === 20);
+};
+
+test('least-loaded avoids a member on another node for which told messages wait, until it has handled them', async () => {
+  await burden(home, 'sender');
   for (let k = 0; k < 4; k++) expect(await who(home, 'crew')).toBe('crew.crew-2');
   await run(home, 'watcher', ({ fx, to }) => {
     for (let n = 0; n < 6; n++) fx.tell(to('crew'), { kind: 'note', key: '', n, text: '' });
@@ -225,19 +229,13 @@ test('least-loaded avoids a member on another node for which told messages wait,
 });
 
 test('least-loaded also counts what an actor that was started at run time has told a member there', async () => {
-  await away.inside.suspend('crew.crew-1');
   await away.start(scripted, scriptedLine('latecomer', { thread: '.phoenix' }));
-  await run(away, 'latecomer', ({ fx, to }) => {
-    for (let n = 0; n < 20; n++) fx.tell(to('crew.crew-1'), { kind: 'note', key: '', n, text: '' });
-  });
-  await until(() => numbersOf(away, 'crew.crew-1')!.depth === 20);
-  // A tell from this node makes the other one report the backlog.
-  await home.tell(to('crew.crew-1'), note(0));
+  await burden(away, 'latecomer');
+  await home.tell(to('crew.crew-1'), note(0)); // This makes the other node report the backlog.
   await until(async () => {
-    await run(home, 'sender', ({ fx }) => {
-      const { routes } = fx.mailbox;
-      const { index } = routes.places.find(({ path = '' }) => path === 'crew.crew-1');
-      fx.gauge('load', routes.loadWith(index, 0));
+    await run(home, 'sender', ({ fx, fx: { mailbox } }) => {
+      const index = mailbox.routes.places.findIndex(({ path = '' }) => path === 'crew.crew-1');
+      fx.gauge('load', mailbox.routes.loadWith(index, 0));
     });
     return numbersOf(home, 'sender')!.gauges.load === 21;
   });
