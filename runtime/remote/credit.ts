@@ -4,8 +4,10 @@
 export const GRANTED_BYTES = 1 << 20;
 /** Credit is returned in batches of this size, because acknowledging each message would cost as much as the message. */
 const TOLD_BYTES = GRANTED_BYTES / 8;
-/** With less than this waiting, the peer is not out of credit. It resumes sending at half of the grant (debts.ts). */
-const SHORT_BYTES = GRANTED_BYTES / 2 - TOLD_BYTES;
+/** A sender that was out of credit resumes when no more than this is in flight. */
+export const RESUMED_BYTES = GRANTED_BYTES / 2;
+/** With less than this waiting, the peer is not out of credit. */
+const SHORT_BYTES = RESUMED_BYTES - TOLD_BYTES;
 
 export class Credit {
   private readonly waiting = new Map<number, number>();

@@ -2,7 +2,7 @@
  * The sending side of flow control (credit.ts). A stand-in without credit stops reading its lanes, but it still handles the messages
  * that it has already moved out of them (evacuation.ts, which bounds their memory). Those wait here for credit.
  */
-import { GRANTED_BYTES } from './credit.ts';
+import { GRANTED_BYTES, RESUMED_BYTES } from './credit.ts';
 import type { Item } from './wire.ts';
 
 type Waiting = { readonly item: Item; readonly costs: number };
@@ -46,7 +46,7 @@ export class Debts {
     const waiting = this.waiting.get(actor) ?? [];
     this.waiting.delete(actor);
     for (const { item, costs } of waiting) this.spend(item, costs);
-    return this.owed.get(actor)! <= GRANTED_BYTES / 2;
+    return this.owed.get(actor)! <= RESUMED_BYTES;
   }
 
   hasUnsent(sender: number): boolean {

@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from 'node:os';
 import type { Declaration } from '#native/lanes/fields.ts';
-import { Hand } from '#native/lanes/hand.ts';
+import { evacuatedIn, Hand } from '#native/lanes/hand.ts';
 import { type EndReason, openRegister, type Register } from '#native/lanes/register.ts';
 import { arenaTable, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, type Wakers } from '#native/lanes/wakers.ts';
@@ -61,6 +61,7 @@ export class Population {
   private readonly memory: ReturnType<typeof sharedMemory>;
   private readonly wakers: Wakers;
   readonly register: Register;
+  private readonly evacuated: (actor: number) => number;
   private readonly byThread = new Map<number, Thread>();
   private readonly spares: Spares;
   readonly links: Links;
@@ -79,6 +80,7 @@ export class Population {
     this.sightings = new Sightings(places, traced, (taps) => this.tap(taps));
     this.wakers = openWakers(this.memory.wakers);
     this.register = openRegister(this.memory.register);
+    this.evacuated = evacuatedIn(this.memory.hands);
     this.links = new Links(this.memory.arena, this.wakers, this.register);
     const { spares, memoryMb, codeCache } = spec;
     // By default there is one spare that has loaded no actor. It costs little and saves the time to boot a thread.
@@ -113,12 +115,12 @@ export class Population {
 
   /** Counts the actor's unread messages. */
   depth({ place: { index } }: Member): number {
-    return this.links.depthAt(index) + new Hand(this.memory.hands, index).evacuated;
+    return this.links.depthAt(index) + this.evacuated(index);
   }
 
   /** Counts the unread tells of an actor that has ended. */
   toldTo({ place: { index } }: Member): number {
-    return this.links.toldTo(index) + new Hand(this.memory.hands, index).evacuated;
+    return this.links.toldTo(index) + this.evacuated(index);
   }
 
   /** Reclaims slabs that dead threads held. Returns how many slabs are still undecided. */

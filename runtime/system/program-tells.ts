@@ -112,11 +112,7 @@ export class ProgramTells {
     const thread = population.thread(member);
     if (thread === backlog.thread) return;
     backlog.thread = thread;
-    for (let left = told.length; left > 0; left--) {
-      const one = told.shift();
-      told.push(one);
-      this.send(member, backlog, one);
-    }
+    for (const one of told) this.send(member, backlog, one);
   }
 
   private send(member: Member, { thread }: Backlog, { n, outgoing }: Told): void {
