@@ -8,35 +8,27 @@ import type { Declaration, ReplyTo } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
-import type { Outbox } from './attention.ts';
 import { Debts } from './debts.ts';
 import { type Compare, leadOf } from './disagreements.ts';
-import { KEPT_BYTES } from './frames.ts';
 import { Guests } from './guests.ts';
 import { type Hello, helloOf, newSession } from './hello.ts';
 import { LargeAnswers } from './large-answers.ts';
 import { Leftovers } from './leftovers.ts';
 import { Loads } from './loads.ts';
+import { FRAME_BYTES, HEADER_BYTES, HELLO, ITEMS, Outgoing } from './outgoing.ts';
 import { Overdraft } from './overdraft.ts';
 import { LAYOUT, RECORDS_BYTES_MAX } from './records.ts';
 import { Relay } from './relay.ts';
 import { Roster } from './roster.ts';
-import { NOW, type Stage } from './stage.ts';
-import { plainItem, type StandIn, standInOf, type Way } from './stand-in.ts';
+import type { Stage } from './stage.ts';
+import { type StandIn, standInOf, type Way } from './stand-in.ts';
+import { reasonIn, Terminations } from './terminations.ts';
 import { Travellers } from './travellers.ts';
-import { FIRST_GUEST, ITEMS_MAX, type Item, itemsFrom, itemsTo, jsonOf, viewOf } from './wire.ts';
+import { FIRST_GUEST, type Item, itemsFrom, jsonOf } from './wire.ts';
 
-/** The outbox is flushed as a frame once its bodies reach this size. */
-const FRAME_BYTES = 1 << 18;
-const [HELLO, ITEMS] = [0, 1];
-/** The header holds the frame's type, the session id and the frame's sequence number. */
-const HEADER_BYTES = 9;
-const REASONS: readonly EndReason[] = ['shutdown', 'normal', 'halt', 'crash', 'unreachable'];
-
-export class Line implements Way, Outbox {
+export class Line implements Way {
   readonly name: string;
   private readonly stage: Stage;
-  /** The frame's memory is reused after the call returns. */
   private readonly write: (frame: Uint8Array) => void;
   private readonly compare: Compare;
   private session = newSession();
@@ -50,27 +42,20 @@ export class Line implements Way, Outbox {
   private hearsNoRoom = false;
   private takesGuests = false;
   private reported: Hello['loads'];
-  private readonly mailboxes = new Map<number, Mailbox>();
+  readonly mailboxes = new Map<number, Mailbox>();
   private readonly standIns = new Map<number, StandIn>();
-  private readonly debts = new Debts((item) => this.post(item));
-  /** For each actor here, the incarnation before which no end remains to be reported to the peer. */
-  private readonly announced = new Map<number, number>();
+  readonly outbox: Outgoing;
+  readonly debts = new Debts((item) => this.outbox.post(item));
   readonly credit: Overdraft;
-  private outbox: Item[] = [];
-  private outboxBytes = 0;
-  /** There is a question or an answer in the outbox. */
-  private isAwaited = false;
+  readonly terminations: Terminations;
   private readonly relay: Relay;
   private readonly leftovers: Leftovers;
-  private readonly loads: Loads;
+  readonly loads: Loads;
   private readonly guests: Guests;
   readonly answers: LargeAnswers;
   readonly travellers: Travellers;
-  private readonly leave = (): void => this.flush();
-  private readonly frame = new Uint8Array(KEPT_BYTES);
   private next = 1;
-  /** Frames of this session, written and read. */
-  private written = 0;
+  /** The number of frames read in this session. */
   private read = 0;
   /** The peer has violated the protocol, and its connection has not been closed yet. */
   private isRefused = false;
@@ -80,6 +65,8 @@ export class Line implements Way, Outbox {
     this.stage = stage;
     this.write = write;
     this.compare = compare;
+    this.outbox = new Outgoing(write, () => this.relay.sent());
+    this.terminations = new Terminations(stage, this);
     this.roster = new Roster(name, stage, []);
     this.leftovers = new Leftovers(stage);
     this.answers = new LargeAnswers(name, stage);
@@ -161,7 +148,7 @@ export class Line implements Way, Outbox {
     if (known !== this.session || this.isUp || this.roster.wants().length > 0) return;
     this.isUp = true;
     this.wasUp = true;
-    this.written = 0;
+    this.outbox.begin(this.theirs);
     this.read = 0;
     this.begin();
   }
@@ -179,12 +166,7 @@ export class Line implements Way, Outbox {
       if (fault === undefined) this.rise(index);
       else stage.log('error', fault);
     }
-    const own = this.mailboxes.get(stage.programOf(this.name));
-    for (const actor of stage.residents()) {
-      const unreported = stage.isUp(actor) ? 0 : 1;
-      this.announced.set(actor, Math.max(0, stage.incarnation(actor) - unreported));
-      own?.watches.add([actor], { kind: '\0ended', actor } as Message);
-    }
+    this.terminations.begin();
     stage.log('info', `${this.name} is reached`);
   }
 
@@ -192,7 +174,7 @@ export class Line implements Way, Outbox {
     if (!this.isUp) return;
     this.isUp = false;
     this.session = newSession();
-    this.empty();
+    this.outbox.clear();
     this.credit.reset();
     this.loads.end();
     this.guests.lose();
@@ -209,6 +191,11 @@ export class Line implements Way, Outbox {
 
   // ---- the actors of the other node
 
+  /** The stand-in of the peer's program, during a session. */
+  get program(): Mailbox | undefined {
+    return this.mailboxes.get(this.stage.programOf(this.name));
+  }
+
   private rise(index: number, before?: StandIn): void {
     const standIn = standInOf(this.stage.actorOf(index), index, this, before?.said);
     this.standIns.set(index, standIn);
@@ -220,14 +207,14 @@ export class Line implements Way, Outbox {
   }
 
   /** Ends the stand-in after the current step. If the remote actor restarts, queued messages go to the next incarnation. */
-  left(index: number, { kind, n }: Item): void {
+  left(index: number, item: Item): void {
     queueMicrotask(() => {
       const mailbox = this.mailboxes.get(index);
       if (mailbox === undefined) return;
-      const isGone = n === 1;
+      const isGone = item.n === 1;
       const unconfirmed = mailbox.deliveries.unconfirmed();
       this.mailboxes.delete(index);
-      this.stage.fall(index, REASONS[kind] ?? 'crash', isGone);
+      this.stage.fall(index, reasonIn(item), isGone);
       if (isGone) this.answers.forget(index);
       if (isGone) return this.debts.forget(index);
       this.rise(index, this.standIns.get(index));
@@ -296,51 +283,15 @@ export class Line implements Way, Outbox {
     } else if (item.what === 'answer') {
       this.debts.answer(item);
       this.answers.sent(item, this.mailboxes.get(item.to));
-    } else this.post(item);
-  }
-
-  private post(item: Item): void {
-    if (item.body.length > FRAME_BYTES) this.flush(); // It may need a whole frame.
-    if (this.outbox.length === 0) void NOW.then(this.leave);
-    this.outbox.push(item);
-    if (item.what === 'ask' || item.what === 'answer') this.isAwaited = true;
-    this.outboxBytes += item.body.length;
-    if (this.outbox.length === ITEMS_MAX || this.outboxBytes >= FRAME_BYTES) this.flush();
+    } else this.outbox.post(item);
   }
 
   ended(actor: number, reason: EndReason | undefined): boolean {
-    const incarnation = this.stage.incarnation(actor);
-    const isGone = this.stage.isGone(actor);
-    if (isGone || incarnation !== this.announced.get(actor)) {
-      // A stopping node may start again, so deliveries to its actors must wait, as they do after a node crash.
-      const isForGood = isGone && !this.stage.isLeaving(actor);
-      if (isForGood && this.stage.hasUnsent(actor, this.mailboxes)) return false;
-      // Reporting the end now would fail the peer's requests before their answers arrive.
-      if (this.debts.hasUnsent(actor) || this.awaitingLastOf(actor).size > 0) return false;
-      this.announce(actor, incarnation, reason ?? 'crash', isForGood);
-    }
-    const own = this.mailboxes.get(this.stage.programOf(this.name));
-    if (!isGone) own?.watches.add([actor], { kind: '\0ended', actor } as Message);
-    return true;
+    return this.terminations.ended(actor, reason);
   }
 
-  /** The peer drops an actor's questions when it hears of its end, so that news must precede those of the next incarnation. */
-  asks({ from, incarnation }: ReplyTo<unknown>, via: number): void {
-    if (incarnation <= (this.announced.get(from) ?? incarnation)) return;
-    const others = this.awaitingLastOf(from);
-    others.delete(via); // It has read all that came before this question.
-    if (this.debts.hasUnsent(from) || this.stage.hasUnsent(from, others)) return;
-    this.announce(from, incarnation, this.stage.endedBy(from), false);
-  }
-
-  private awaitingLastOf(actor: number): Map<number, Mailbox> {
-    return new Map([...this.mailboxes].filter(([, { asking }]) => asking.awaitsLastOf(actor)));
-  }
-
-  private announce(actor: number, next: number, reason: EndReason, isForGood: boolean): void {
-    this.announced.set(actor, next);
-    this.loads.report(actor); // This goes first, so that no remote watcher still sees the actor as idle.
-    this.send(plainItem('ended', actor, { kind: REASONS.indexOf(reason), n: isForGood ? 1 : 0 }));
+  asks(question: ReplyTo<unknown>, via: number): void {
+    this.terminations.asks(question, via);
   }
 
   here(actor: number): ReturnType<Stage['addressOf']> {
@@ -358,33 +309,5 @@ export class Line implements Way, Outbox {
 
   deliverer(actor: number): number | undefined {
     return this.travellers.numberOf(actor);
-  }
-
-  get isEmpty(): boolean {
-    return this.outbox.length === 0;
-  }
-
-  hurry(): boolean {
-    const { isAwaited } = this;
-    if (isAwaited) this.flush();
-    return isAwaited;
-  }
-
-  private empty(): void {
-    this.outbox = [];
-    this.isAwaited = false;
-    this.outboxBytes = 0;
-    this.relay.sent();
-  }
-
-  private flush(): void {
-    if (this.outbox.length === 0) return;
-    const frame = itemsTo(this.outbox, HEADER_BYTES, this.frame);
-    this.empty();
-    frame[0] = ITEMS;
-    const view = viewOf(frame.length <= KEPT_BYTES ? this.frame : frame);
-    view.setUint32(1, this.theirs);
-    view.setUint32(5, this.written++);
-    this.write(frame);
   }
 }

@@ -20,11 +20,11 @@ const QUEUE = { queueFramesMax: 1 << 20, queueBytesMax: 2 ** 31 };
 
 const outboxOf = (lines: readonly Line[]): Outbox => ({
   get isEmpty() {
-    return lines.every((line) => line.isEmpty);
+    return lines.every((line) => line.outbox.isEmpty);
   },
   hurry: () => {
     let hasWritten = false;
-    for (const line of lines) if (line.hurry()) hasWritten = true;
+    for (const line of lines) if (line.outbox.hurry()) hasWritten = true;
     return hasWritten;
   },
 });

@@ -208,7 +208,7 @@ test('a session outlasts the 32 bits in which its frames are numbered', async ()
   const nodes = pair({ score: row }, { score: row });
   await settle(nodes);
   const [home, away] = nodes;
-  Object.assign(home.line, { written: 2 ** 32 - 2 });
+  Object.assign(home.line.outbox, { written: 2 ** 32 - 2 });
   Object.assign(away.line, { read: 2 ** 32 - 2 });
   for (let k = 0; k < 4; k++) {
     home.line.send(plainItem('tell', SENDER, { to: SCORER }));
