@@ -23,6 +23,9 @@ export type Start = 'in-order' | 'at-once' | 'background';
 /** What happens when a mailbox is full: the sender waits, the message is dropped, or it fails. */
 export type OnFull = 'backpressure' | 'drop-new' | 'fail';
 
+/** The limit on proxies: children of all other nodes together whose addresses have arrived here. */
+export const PROXIES_MAX = 2048;
+
 export type ActorSpec = {
   readonly kind: 'actor';
   /** Unique among its siblings; the last part of its path. */

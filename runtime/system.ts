@@ -25,7 +25,7 @@ import { DeadLetterBook } from './system/dead-letters.ts';
 import { deathOf } from './system/death.ts';
 import { Deciders } from './system/deciders.ts';
 import { Drains } from './system/drains.ts';
-import { GuestPlaces } from './system/guests.ts';
+import { GuestPlaces, guestControl } from './system/guests.ts';
 import { heapWarnings } from './system/heap-flags.ts';
 import { isOutdated, type Member } from './system/member.ts';
 import { Population } from './system/population.ts';
@@ -108,8 +108,7 @@ class Running {
         this.pool.run(module, task, argument),
       start: (...call: Parameters<Children['start']>) => this.children.start(...call),
       stop: (path: string) => this.children.stop(path),
-      seatGuest: (node: string, path: string) => this.guests.seat(node, path),
-      dismissGuest: (place: number) => this.guests.dismiss(place),
+      ...guestControl(() => this.guests),
     };
     this.population = new Population(spec, main, {
       event: (event) => this.onThread(event),

@@ -6,7 +6,11 @@ import type { Protocol } from '#native/lanes/layout.ts';
 import { HEADER_WORDS, KIND_MASK, REPLY } from '#native/lanes/record.ts';
 import type { AskFailure } from '../outcomes.ts';
 
-const FAILURES = ['mailbox-full', 'no-such-actor'] as const satisfies readonly AskFailure[];
+const FAILURES = [
+  'mailbox-full',
+  'no-such-actor',
+  'target-restarted',
+] as const satisfies readonly AskFailure[];
 export type Declined = (typeof FAILURES)[number];
 
 /** Returns a copy of the protocol that sends this failure in place of every answer. */

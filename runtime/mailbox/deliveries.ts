@@ -124,8 +124,8 @@ export class Deliveries {
   }
 
   /** Returns the unconfirmed deliveries, in order for each receiver. */
-  unconfirmed(): readonly (Pick<Item, 'n' | 'message' | 'resume'> & { readonly to: number })[] {
-    return [...this.channels].flatMap(([to, { items }]) => items.map((item) => ({ ...item, to })));
+  unconfirmed(): readonly Pick<Item, 'n' | 'message' | 'resume'>[] {
+    return [...this.channels.values()].flatMap(({ items }) => items);
   }
 
   /** Forgets receivers that have stopped permanently. Their pending deliveries have already been abandoned. */

@@ -27,6 +27,14 @@ export class Credit {
     return waiting + bytes >= SHORT_BYTES;
   }
 
+  /** Returns all credit that the peer is still owed for this receiver. */
+  forget(to: number): number {
+    const owed = (this.waiting.get(to) ?? 0) + (this.untold.get(to) ?? 0);
+    this.waiting.delete(to);
+    this.untold.delete(to);
+    return owed;
+  }
+
   /** The actors for which the peer may be out of credit. */
   short(): readonly number[] {
     return [...this.waiting].flatMap(([to, bytes]) => (bytes >= SHORT_BYTES ? to : []));
@@ -34,7 +42,9 @@ export class Credit {
 
   /** Returns the number of bytes to credit to the peer now, or 0 while the batch is too small. */
   taken(to: number, bytes: number): number {
-    this.waiting.set(to, (this.waiting.get(to) ?? bytes) - bytes);
+    const waiting = this.waiting.get(to);
+    if (waiting === undefined) return 0; // The receiver has been forgotten.
+    this.waiting.set(to, waiting - bytes);
     const untold = (this.untold.get(to) ?? 0) + bytes;
     this.untold.set(to, untold < TOLD_BYTES ? untold : 0);
     return untold < TOLD_BYTES ? 0 : untold;

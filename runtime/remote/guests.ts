@@ -6,7 +6,8 @@
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { Stage } from './stage.ts';
-import { type Own, plainItem, standInOf, type Way } from './stand-in.ts';
+import { plainItem, type StandIn, standInOf } from './stand-in.ts';
+import type { Own, Way } from './way.ts';
 import { FIRST_GUEST, GUEST, type Item, PROGRAM } from './wire.ts';
 
 /** This is several times what a node can run, because guests from its last session and departing guests count too. */
@@ -22,6 +23,7 @@ type Guest = {
   place: number | 'none' | 'asked';
   /** The mailbox of the guest's stand-in, while the stand-in is running. */
   mailbox: Mailbox | undefined;
+  said?: StandIn['said'];
   /** Items that arrived before the guest had a place, with their receivers. */
   readonly waiting: [item: Item, to: number][];
 };
@@ -55,6 +57,10 @@ export class Guests {
     else if (guest.place === 'none') void this.seat(guest);
     else this.passOn(guest);
     return true;
+  }
+
+  isDelivering(to: number): boolean {
+    return this.byNumber.values().some(({ mailbox, said }) => mailbox && said?.get(to)?.isOpen);
   }
 
   /** Ends the session. Unconfirmed deliveries are sent again in the next one. */
@@ -133,6 +139,9 @@ export class Guests {
       taken: (to, item) => way.taken(to, item),
       here: (actor) => way.here(actor),
       declarationOf: (actor) => way.declarationOf(actor),
+      children: way.children,
+      stage,
+      exported: (layout, fields) => way.exported(layout, fields),
       number: () => way.number(),
       deliverer: (actor) => way.deliverer(actor),
       ended: (actor, reason) => way.ended(actor, reason),
@@ -141,6 +150,7 @@ export class Guests {
     });
     const mailbox = stage.rise(place, standIn.actor);
     standIn.bind(mailbox);
+    guest.said = standIn.said;
     return mailbox;
   }
 

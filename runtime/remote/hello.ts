@@ -23,6 +23,8 @@ export type Hello = {
   readonly hearsNoRoom?: true;
   /** The sender understands the item `guest`. */
   readonly takesGuests?: true;
+  /** The sender understands references to children (references.ts), and the items `lookup` and `found`. */
+  readonly knowsReferences?: true;
   /** The places of the actors for which the sender sends `load` items. A release without this field does not understand them. */
   readonly loads?: readonly number[];
   /** The sender's name and address in its own topology, and its clock in Unix milliseconds. */
@@ -45,6 +47,7 @@ export const helloOf = (
   wanted: readonly number[],
 ): Hello => ({
   ...{ ...given, layout: LAYOUT, hearsNoRoom: true, takesGuests: true, loads: stage.balanced() },
+  knowsReferences: true,
   self: stage.self(),
   actors: stage
     .actors()

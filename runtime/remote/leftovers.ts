@@ -5,18 +5,17 @@
  */
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { CAUSE } from '../trace/ring.ts';
-import { recordsIn } from './records.ts';
+import { tellsIn } from './records.ts';
 import type { Stage } from './stage.ts';
-import type { Own } from './stand-in.ts';
+import type { Own } from './way.ts';
 
 /** Empties the queue of a stand-in, and returns the receiver of each told message that was in it. */
 export const takeTold = ({ local }: Mailbox): readonly number[] => {
   const receivers: number[] = [];
   while (local.length > 0) {
     const own = local.shift().message as Own;
-    if (own.kind === '\0say' && own.item.what === 'tell') receivers.push(own.to);
-    if (own.kind !== '\0records') continue;
-    for (let left = recordsIn(own.bytes).length; left > 0; left--) receivers.push(own.to);
+    if (own.kind !== '\0say' && own.kind !== '\0records') continue;
+    for (let left = tellsIn(own); left > 0; left--) receivers.push(own.to);
   }
   return receivers;
 };

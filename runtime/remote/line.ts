@@ -10,6 +10,7 @@ import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
 import { Debts } from './debts.ts';
 import { type Compare, leadOf } from './disagreements.ts';
+import { ExportedChildren } from './exported-children.ts';
 import { Guests } from './guests.ts';
 import { type Hello, helloOf, newSession } from './hello.ts';
 import { LargeAnswers } from './large-answers.ts';
@@ -17,18 +18,20 @@ import { Leftovers } from './leftovers.ts';
 import { Loads } from './loads.ts';
 import { FRAME_BYTES, HEADER_BYTES, HELLO, ITEMS, Outgoing } from './outgoing.ts';
 import { Overdraft } from './overdraft.ts';
+import { Proxies } from './proxies.ts';
 import { LAYOUT, RECORDS_BYTES_MAX } from './records.ts';
 import { Relay } from './relay.ts';
 import { Roster } from './roster.ts';
 import type { Stage } from './stage.ts';
-import { type StandIn, standInOf, type Way } from './stand-in.ts';
+import { type StandIn, standInOf } from './stand-in.ts';
 import { reasonIn, Terminations } from './terminations.ts';
 import { Travellers } from './travellers.ts';
-import { FIRST_GUEST, type Item, itemsFrom, jsonOf } from './wire.ts';
+import type { Own, Way } from './way.ts';
+import { FIRST_GUEST, type Item, isReference, itemsFrom, jsonOf } from './wire.ts';
 
 export class Line implements Way {
   readonly name: string;
-  private readonly stage: Stage;
+  readonly stage: Stage;
   private readonly write: (frame: Uint8Array) => void;
   private readonly compare: Compare;
   private session = newSession();
@@ -41,11 +44,14 @@ export class Line implements Way {
   private layout = 0;
   private hearsNoRoom = false;
   private takesGuests = false;
+  knowsReferences = false;
   private reported: Hello['loads'];
   readonly mailboxes = new Map<number, Mailbox>();
   private readonly standIns = new Map<number, StandIn>();
+  /** Permanent ends that wait until the askers of their actors can read the last answers. */
+  private readonly leaving = new Map<number, Item>();
   readonly outbox: Outgoing;
-  readonly debts = new Debts((item) => this.outbox.post(item));
+  readonly debts = new Debts((item) => this.outbox.post(this.proxies.addressed(item)));
   readonly credit: Overdraft;
   readonly terminations: Terminations;
   private readonly relay: Relay;
@@ -53,6 +59,8 @@ export class Line implements Way {
   readonly loads: Loads;
   private readonly guests: Guests;
   readonly answers: LargeAnswers;
+  readonly proxies: Proxies;
+  readonly children: ExportedChildren;
   readonly travellers: Travellers;
   private next = 1;
   /** The number of frames read in this session. */
@@ -74,6 +82,8 @@ export class Line implements Way {
     this.loads = new Loads(stage, (item) => this.send(item));
     this.guests = new Guests(name, stage, this);
     this.travellers = new Travellers(stage, (item) => this.send(item));
+    this.proxies = new Proxies(stage, this);
+    this.children = new ExportedChildren(stage, this);
     this.relay = new Relay(stage, this, FRAME_BYTES + RECORDS_BYTES_MAX);
   }
 
@@ -139,6 +149,7 @@ export class Line implements Way {
       this.layout = layout;
       this.hearsNoRoom = hearsNoRoom === true;
       this.takesGuests = hello.takesGuests === true;
+      this.knowsReferences = hello.knowsReferences === true;
       this.reported = loads;
     }
     this.roster.learn(layouts);
@@ -167,6 +178,8 @@ export class Line implements Way {
       else stage.log('error', fault);
     }
     this.terminations.begin();
+    this.children.begin();
+    this.proxies.begin();
     stage.log('info', `${this.name} is reached`);
   }
 
@@ -178,6 +191,7 @@ export class Line implements Way {
     this.credit.reset();
     this.loads.end();
     this.guests.lose();
+    for (const [index, item] of this.leaving) this.end(index, item);
     const program = this.isRefused ? -1 : this.stage.programOf(this.name);
     for (const [index, mailbox] of this.mailboxes) {
       this.debts.forget(index);
@@ -196,43 +210,66 @@ export class Line implements Way {
     return this.mailboxes.get(this.stage.programOf(this.name));
   }
 
-  private rise(index: number, before?: StandIn): void {
+  rise(index: number, before?: StandIn): Mailbox {
     const standIn = standInOf(this.stage.actorOf(index), index, this, before?.said);
     this.standIns.set(index, standIn);
     const mailbox = this.stage.rise(index, standIn.actor);
     standIn.bind(mailbox);
-    const isAlike = this.layout === LAYOUT && this.roster.layoutOf(index) === undefined;
+    const isAlike = this.layout === LAYOUT && this.layoutOf(index) === undefined;
     if (isAlike) mailbox.relay = this.relay.out(index);
     this.mailboxes.set(index, mailbox);
+    return mailbox;
+  }
+
+  /** The peer's declaration of one of its actors, if it differs from the one here. */
+  private layoutOf(actor: number): Declaration | undefined {
+    return this.roster.layoutOf(actor) ?? this.proxies.layoutOf(actor);
+  }
+
+  isDelivering(to: number): boolean {
+    const delivers = (index: number) => this.standIns.get(index)!.said.get(to)?.isOpen;
+    return this.mailboxes.keys().some(delivers) || this.guests.isDelivering(to);
   }
 
   /** Ends the stand-in after the current step. If the remote actor restarts, queued messages go to the next incarnation. */
   left(index: number, item: Item): void {
+    if (item.n === 1) {
+      this.leaving.set(index, item);
+      const end = () => this.leaving.get(index) === item && this.end(index, item);
+      return void this.stage.lanesKnown().then(end);
+    }
     queueMicrotask(() => {
       const mailbox = this.mailboxes.get(index);
       if (mailbox === undefined) return;
-      const isGone = item.n === 1;
       const unconfirmed = mailbox.deliveries.unconfirmed();
-      this.mailboxes.delete(index);
-      this.stage.fall(index, reasonIn(item), isGone);
-      if (isGone) this.answers.forget(index);
-      if (isGone) return this.debts.forget(index);
-      this.rise(index, this.standIns.get(index));
-      const next = this.mailboxes.get(index)!;
+      this.stage.fall(index, reasonIn(item), false);
+      const next = this.rise(index, this.standIns.get(index));
       if (this.debts.isSpent(index)) this.stage.ignore(next);
       // The restarted actor redelivers these, but its node treats them as duplicates and waits for the outcome of the originals.
-      for (const { to, n: number, message, resume } of unconfirmed) {
+      for (const { n: number, message, resume } of unconfirmed) {
+        const { to } = resume as Own & { kind: '\0confirmed' };
         next.run('deliver', () => next.fx.deliver(this.here(to), message, number, resume));
       }
       while (mailbox.local.length > 0) next.own(mailbox.local.shift());
     });
   }
 
+  private end(index: number, item: Item): void {
+    for (const all of [this.leaving, this.mailboxes, this.standIns]) all.delete(index);
+    this.stage.fall(index, reasonIn(item), true);
+    this.answers.forget(index);
+    this.debts.forget(index);
+    this.proxies.dismiss(index);
+  }
+
   private take(item: Item): void {
-    const from = this.roster.senderOf(item);
-    const to = this.roster.numbers[item.to] ?? -1;
+    if (item.what === 'lookup') return this.children.lookUp(item);
     const isSaid = ['tell', 'records', 'ask', 'deliver'].includes(item.what);
+    const [isOfChild, isToChild] = [!isSaid && isReference(item.from), isReference(item.to)];
+    const from = isOfChild ? this.proxies.placeOf(item.from) : this.roster.senderOf(item);
+    const to = isToChild ? item.to : (this.roster.numbers[item.to] ?? -1);
     if (isSaid && to < 0) return; // This node has no such actor.
+    if (isToChild && !this.children.isOpen(to)) return this.children.drop(item);
     if (isSaid) this.credit.admit(to, item);
     const mailbox = this.mailboxes.get(from);
     if (mailbox === undefined) {
@@ -245,6 +282,8 @@ export class Line implements Way {
       case 'taken':
         if (this.debts.repaid(from, item.n)) this.stage.listen(mailbox);
         return;
+      case 'found':
+        return this.proxies.found(item, mailbox);
       case 'load':
         return this.loads.heard(from, item);
       case 'records':
@@ -254,6 +293,8 @@ export class Line implements Way {
       case 'deliver':
         return mailbox.own({ message: { kind: '\0say', item, to } as Message, trace, cause });
       default:
+        if (isOfChild && item.what === 'ended' && item.n === 1)
+          return this.proxies.ended(from, item);
         return this.answers.heard(item.to >= FIRST_GUEST ? item : { ...item, to }, mailbox);
     }
   }
@@ -287,7 +328,7 @@ export class Line implements Way {
   }
 
   ended(actor: number, reason: EndReason | undefined): boolean {
-    return this.terminations.ended(actor, reason);
+    return (isReference(actor) ? this.children : this.terminations).ended(actor, reason);
   }
 
   asks(question: ReplyTo<unknown>, via: number): void {
@@ -295,12 +336,17 @@ export class Line implements Way {
   }
 
   here(actor: number): ReturnType<Stage['addressOf']> {
-    return this.stage.addressOf(actor);
+    return isReference(actor) ? this.children.addressOf(actor) : this.stage.addressOf(actor);
+  }
+
+  exported(...message: Parameters<Way['exported']>): object {
+    return this.knowsReferences ? this.stage.addresses.exported(...message) : message[1];
   }
 
   /** For an actor that runs on the peer, this returns the peer's declaration. */
   declarationOf(actor: number): Declaration {
-    return this.roster.layoutOf(actor) ?? this.stage.declarationOf(actor);
+    if (isReference(actor)) return this.children.declarationOf(actor);
+    return this.layoutOf(actor) ?? this.stage.declarationOf(actor);
   }
 
   number(): number {

@@ -37,6 +37,23 @@ const keepGreeting = ({ shell }: Ground, lines: readonly Line[]): void => {
   }, GREETING_MS).unref();
 };
 
+/** Keeps the lines informed of the children that start and end on this node, and connects their proxies to the node's addresses. */
+const followChildren = (
+  { wiring }: Ground,
+  { addresses, places }: Stage,
+  lines: readonly Line[],
+): void => {
+  for (const { name, proxies } of lines) {
+    proxies.inherit();
+    addresses.importers.set(name, proxies);
+  }
+  addresses.learn(places);
+  wiring.admitted = (changed) => addresses.learn(changed);
+  wiring.parted = (actors) => {
+    for (const { travellers } of lines) travellers.part(actors);
+  };
+};
+
 const linesTo = (
   others: Nodes['all'],
   stage: Stage,
@@ -82,9 +99,7 @@ export const openLines = async (
   };
   setTimeout(miss, unreachableMs).unref();
   keepGreeting(ground, [...lines.values()]);
-  ground.wiring.parted = (actors) => {
-    for (const { travellers } of lines.values()) travellers.part(actors);
-  };
+  followChildren(ground, stage, [...lines.values()]);
   stage.attend(outboxOf([...lines.values()]));
   const network = await open({
     seed: readSeed(keyFile),

@@ -6,14 +6,18 @@
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { Credit } from './credit.ts';
 import type { Stage } from './stage.ts';
-import { type Own, plainItem, type Way } from './stand-in.ts';
+import { plainItem } from './stand-in.ts';
+import type { Own, Way } from './way.ts';
 import { costOf, type Item } from './wire.ts';
 
 /** The bound on the waiting messages of one node whose credit has been returned. */
 const OVERDRAFT_BYTES = 128 << 20;
 const LOOK_MS = 10;
 
-type Peer = Pick<Way, 'send'> & { readonly name: string };
+type Peer = Pick<Way, 'send'> & {
+  readonly name: string;
+  readonly children: { actorsOf(to: number): readonly number[] };
+};
 
 export class Overdraft {
   private readonly peer: Peer;
@@ -49,6 +53,11 @@ export class Overdraft {
     else this.repay(to, item);
   }
 
+  /** Returns all credit of an ended child. */
+  forget(to: number): void {
+    this.peer.send(plainItem('taken', to, { n: this.credit.forget(to) }));
+  }
+
   /** The actors for which the peer may be out of credit. */
   short(): readonly number[] {
     return this.credit.short();
@@ -72,7 +81,8 @@ export class Overdraft {
     // A receiver only looks idle if a message for it waits for a slab.
     const isIdle = (to: number): boolean =>
       this.stage.workOf(to) === 0 && blocked.every(({ held }) => held.first()!.receiver !== to);
-    for (const to of blocked.length > 0 ? short.filter(isIdle) : []) {
+    for (const to of blocked.length > 0 ? short : []) {
+      if (!this.peer.children.actorsOf(to).every(isIdle)) continue;
       for (const standIn of blocked) this.advance(standIn, to);
     }
   }

@@ -24,6 +24,10 @@ export class PassingOn {
     this.waiting.push({ item, message });
   }
 
+  get isOpen(): boolean {
+    return this.open > 0;
+  }
+
   /** Called when a forwarded delivery has completed, with any outcome. */
   ended(): void {
     this.open--;

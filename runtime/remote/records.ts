@@ -9,6 +9,7 @@ import type { Address } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
 import type { Trace } from '../trace/context.ts';
+import type { Item } from './wire.ts';
 
 /** The version of the record layout, which both nodes must share. Increment it whenever record.ts or layout.ts changes the layout. */
 export const LAYOUT = 1;
@@ -115,7 +116,7 @@ export const tellRecords = (mailbox: Mailbox, to: Address, bytes: Uint8Array): U
 };
 
 /** Splits the bytes by the records' length fields. Nothing is validated, so the result may include malformed records. */
-export const recordsIn = (bytes: Uint8Array): readonly Uint8Array[] => {
+const recordsIn = (bytes: Uint8Array): readonly Uint8Array[] => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const all: Uint8Array[] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -126,6 +127,10 @@ export const recordsIn = (bytes: Uint8Array): readonly Uint8Array[] => {
   }
   return all;
 };
+
+/** Counts the tells in an item. `bytes` are its records that have not been passed on yet. */
+export const tellsIn = ({ item, bytes = item.body }: { item: Item; bytes?: Uint8Array }): number =>
+  item.what === 'records' ? recordsIn(bytes).length : Number(item.what === 'tell');
 
 type Single = { readonly bytes: Uint8Array; readonly trace: Trace | undefined };
 

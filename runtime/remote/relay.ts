@@ -7,7 +7,8 @@ import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
 import { singly, takeRecords, tellRecords } from './records.ts';
 import type { Stage } from './stage.ts';
-import { plainItem, type Relayed, type Way } from './stand-in.ts';
+import { plainItem } from './stand-in.ts';
+import type { Relayed, Way } from './way.ts';
 import { costOf, type Item } from './wire.ts';
 
 export class Relay {

@@ -10,12 +10,14 @@ import { backlogBytesMax } from '../mailbox/backlog-limit.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { lanesOf, readAgain, stopReading } from '../mailbox/unheard.ts';
 import { type LoadOf, loadsIn } from '../mailbox/work.ts';
-import type { MainControl } from '../system/thread.ts';
+import type { ActorPlace } from '../system/directory.ts';
+import type { GuestControl, Proxied } from '../system/thread.ts';
 import { type Birthplace, mailboxOf } from '../thread/birth.ts';
 import type { Loaded } from '../thread/loading.ts';
 import type { Shell } from '../thread/shell.ts';
 import type { Telling } from '../thread/telling.ts';
 import { SWITCHES } from '../trace/sight.ts';
+import { Addresses } from './addresses.ts';
 import { Attention, type Outbox } from './attention.ts';
 import { freeAnswersOf } from './free-answers.ts';
 import { DISAGREEMENTS, programPath } from './spread.ts';
@@ -26,7 +28,7 @@ export type Ground = Birthplace & {
   readonly loaded: ReadonlyMap<number, Loaded>;
   readonly mailboxes: Map<number, Mailbox>;
   readonly telling: Telling;
-  readonly outside: { readonly main: Pick<MainControl, 'seatGuest' | 'dismissGuest'> };
+  readonly outside: { readonly main: GuestControl };
 };
 
 /** `NOW.then` runs a callback before the next turn of the event loop, and is cheaper than `queueMicrotask`. */
@@ -35,22 +37,29 @@ export const NOW = Promise.resolve();
 export class Stage {
   /** The size of the large answers from all nodes that wait for their askers (large-answers.ts). */
   answerBytes = 0;
+  readonly addresses: Addresses;
+  readonly places: readonly ActorPlace[];
   private readonly ground: Ground;
+  /** The messages of the proxies (proxies.ts), by place. */
+  private readonly proxied: Map<number, Declaration>;
   /** The messages of the actors that run on this node. */
   private readonly declarations: ReadonlyMap<number, Declaration>;
-  private readonly addresses = new Map<number, Address>();
+  private readonly ownAddresses = new Map<number, Address>();
   private readonly loads: Int32Array;
   private readonly loadWith: LoadOf;
 
   constructor(ground: Ground, declarations: ReadonlyMap<number, Declaration>) {
     this.ground = ground;
-    this.declarations = declarations;
+    this.places = ground.setup.places;
+    this.addresses = new Addresses(ground.setup.nodes!.me);
+    this.declarations = new Map([...declarations].filter(([actor]) => !this.isStandIn(actor)));
+    this.proxied = new Map([...declarations].filter(([actor]) => this.isStandIn(actor)));
     this.loads = new Int32Array(ground.setup.loads);
     this.loadWith = loadsIn(ground.setup);
   }
 
   actors(): readonly { readonly path: string; readonly declaration?: Declaration }[] {
-    return this.ground.setup.places.map(({ path, index }) => {
+    return this.places.map(({ path, index }) => {
       const declaration = this.declarations.get(index);
       return declaration === undefined ? { path } : { path, declaration };
     });
@@ -93,12 +102,12 @@ export class Stage {
   }
 
   isStandIn(actor: number): boolean {
-    return this.ground.setup.places[actor]!.at !== undefined;
+    return this.places[actor]!.at !== undefined;
   }
 
   /** True if the actor was started at run time. */
   cameLater(actor: number): boolean {
-    return this.ground.setup.places[actor]!.origin !== undefined;
+    return this.places[actor]!.origin !== undefined;
   }
 
   /** Asks for a place for an actor that another node has started at run time. */
@@ -109,6 +118,30 @@ export class Stage {
   dismissGuest(place: number): void {
     this.fall(place, 'normal', true);
     void this.ground.outside.main.dismissGuest(place);
+  }
+
+  async seatProxy(node: string, path: string, proxy: Proxied): Promise<Result<number, string>> {
+    const seated = await this.ground.outside.main.seatGuest(node, path, proxy);
+    if (seated.ok) this.proxied.set(seated.value, proxy.declaration);
+    return seated;
+  }
+
+  dismissProxy(place: number): void {
+    this.proxied.delete(place);
+    void this.ground.outside.main.dismissGuest(place);
+  }
+
+  proxiesOf(node: string): readonly ActorPlace[] {
+    return this.places.filter(({ at, index }) => at === node && this.proxied.has(index));
+  }
+
+  childDeclaration(actor: number): Promise<Declaration | undefined> {
+    return this.ground.outside.main.declarationOf(actor);
+  }
+
+  /** Resolves when new lanes from this thread have been sent to their receivers, as an end must wait for (last-answers.ts). */
+  lanesKnown(): Promise<void> {
+    return this.ground.outside.main.eventsRead(this.ground.setup.thread);
   }
 
   programOf(node: string): number {
@@ -150,29 +183,36 @@ export class Stage {
   }
 
   pathOf(actor: number): string {
-    return this.ground.setup.places[actor]!.path;
+    return this.places[actor]!.path;
   }
 
   declarationOf(actor: number): Declaration {
-    return this.declarations.get(actor) ?? this.actorOf(actor).self.declaration;
+    return (
+      this.declarations.get(actor) ??
+      this.proxied.get(actor) ??
+      this.actorOf(actor).self.declaration
+    );
   }
 
   /** Returns the same object each time, so that route lookups are fast. */
   addressOf(actor: number): Address {
-    const known = this.addresses.get(actor);
+    const known = this.ownAddresses.get(actor);
     if (known !== undefined) return known;
-    const { actor: name, path } = this.ground.setup.places[actor]!;
+    const { actor: name, path } = this.places[actor]!;
     const address = { name, branch: `.${path}`, declaration: this.declarationOf(actor) };
-    this.addresses.set(actor, address);
+    this.ownAddresses.set(actor, address);
     return address;
   }
 
   /** The actor that a stand-in stands for. */
   actorOf(actor: number): Actor {
-    return this.entryOf(actor).actor;
+    const [known, declaration] = [this.entryOf(actor).actor, this.proxied.get(actor)];
+    return declaration
+      ? { ...known, self: { name: this.places[actor]!.actor, declaration } }
+      : known;
   }
 
-  /** A guest has the module and the metrics of the program of its node. */
+  /** A guest or proxy has the module and the metrics of the program of its node. */
   private entryOf(actor: number): Loaded {
     const { loaded, setup } = this.ground;
     const known = loaded.get(actor);
@@ -278,15 +318,18 @@ export class Stage {
     }
   }
 
-  /** Counts a received tell that will not reach its actor as a dead letter. */
-  lost(standIn: Mailbox, to: number): void {
-    this.ground.host.dead(standIn, 'actor-stopped', this.pathOf(to), 'tell', true);
+  /** Counts received tells that will not reach their actor as dead letters. */
+  lost(standIn: Mailbox, to: number, count = 1): void {
+    const path = this.places[to]?.path ?? 'child';
+    for (let k = 0; k < count; k++)
+      this.ground.host.dead(standIn, 'actor-stopped', path, 'tell', true);
   }
 
   /** Notifies the watchers of a stand-in that has never run that its node was not reached in time. */
   miss(actor: number): void {
     const { register } = this.ground.machine;
-    if (register.incarnation(actor) > 0 || register.life(actor) !== 'down') return;
+    const { firstLife = 0 } = this.places[actor]!;
+    if (register.incarnation(actor) > firstLife || register.life(actor) !== 'down') return;
     register.open(actor);
     this.fall(actor, 'unreachable', false);
   }

@@ -3,79 +3,28 @@
  * the remote actor sends. So a remote actor has a mailbox, a life cycle and a place in the tree like a local one.
  */
 import { monotonicMs } from '#native/clock.ts';
+import type { Field } from '#native/lanes/fields.ts';
 import { encodeNested } from '#native/lanes/nested.ts';
-import type { EndReason } from '#native/lanes/register.ts';
-import type { Result } from '#proto/result.ts';
-import type { Actor, Address, Delivered, DeliveryOutcome, ReplyTo } from '../actor.ts';
+import type { Actor, Delivered, ReplyTo } from '../actor.ts';
 import type { Declined } from '../mailbox/declining.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message, Received } from '../mailbox/message.ts';
 import { SmallMap } from '../mailbox/small-map.ts';
 import { CAUSE } from '../trace/ring.ts';
 import { PassingOn } from './passing-on.ts';
-import { tellRecords } from './records.ts';
-import { BODY_BYTES_MAX, costOf, fieldsFrom, type Item, layoutsOf, PROGRAM } from './wire.ts';
-
-/** What a stand-in needs of the connection to the node of its actor. */
-export type Way = {
-  /** Sends an item. It uses `costs` bytes of the receiving actor's credit until the peer has taken the message. */
-  send(item: Item, costs?: number): void;
-  /** Releases the credit of a peer's message after it has been forwarded to a local actor. */
-  taken(to: number, item: Item): void;
-  /** The address of an actor that runs here. */
-  here(actor: number): Address;
-  /** The declaration by which the actor itself reads its messages. */
-  declarationOf(actor: number): Address['declaration'];
-  /** A number that no other open question has. */
-  number(): number;
-  /** Returns the number by which the peer knows a local sender of deliveries, or undefined if the peer cannot accept that sender. */
-  deliverer(actor: number): number | undefined;
-  /**
-   * Reports that a local actor has ended. Returns false if the report must wait for the actor's last answers or messages to be sent,
-   * because the peer accepts no message from an actor that has ended permanently.
-   */
-  ended(actor: number, reason: EndReason | undefined): boolean;
-  /** Called before the stand-in `via` sends this question. */
-  asks(question: ReplyTo<unknown>, via: number): void;
-  /** Called when the remote actor has ended and all its earlier messages have been forwarded. */
-  left(actor: number, item: Item): void;
-  /** Called when the peer has violated the protocol. */
-  refuse(fault: RangeError): void;
-};
-
-/** Tells that arrived as raw records (records.ts). */
-export type Relayed = {
-  readonly kind: '\0records';
-  readonly item: Item;
-  readonly to: number;
-  /** The records to forward in this step, and whether they are the last ones of the item. */
-  readonly bytes: Uint8Array;
-  readonly isLast: boolean;
-};
-
-export type Own =
-  | { readonly kind: '\0last' }
-  | { readonly kind: '\0say'; readonly item: Item; readonly to: number }
-  | Relayed
-  | {
-      readonly kind: '\0answered';
-      readonly item: Item;
-      readonly to: number;
-      readonly result: Result<object, string>;
-    }
-  | {
-      readonly kind: '\0confirmed';
-      readonly n: number;
-      readonly to: number;
-      readonly result: DeliveryOutcome;
-    }
-  | { readonly kind: '\0given-up'; readonly n: number; readonly from: number }
-  | { readonly kind: '\0heard'; readonly item: Item }
-  | {
-      readonly kind: '\0ended';
-      readonly actor: number;
-      readonly terminated: { readonly reason?: EndReason };
-    };
+import { tellRecords, tellsIn } from './records.ts';
+import type { Arrived, Own, Relayed, Way } from './way.ts';
+import {
+  BODY_BYTES_MAX,
+  costOf,
+  fieldsFrom,
+  type Item,
+  isReference,
+  type Layout,
+  layoutsOf,
+  MEMBER_ENDED,
+  PROGRAM,
+} from './wire.ts';
 
 /** The data of one incarnation of a stand-in. */
 type Life = {
@@ -123,6 +72,37 @@ const refuse = ({ mailbox }: Life, message: Received, failure: Declined, why: st
   if (delivery !== undefined) mailbox!.fx.refuse(delivery);
 };
 
+const encoded = (
+  way: Way,
+  layout: Layout,
+  part: 'message' | 'answer',
+  given: object,
+): Uint8Array => {
+  const field = part === 'message' ? layout.message : layout.answer;
+  const fields = layout.hasAddresses ? way.exported(field, given) : given;
+  return encodeNested(layout.kind, field, fields, true);
+};
+
+/** Translates incoming addresses. If one needs a new proxy, the stand-in pauses, gets `own` again later, and this returns undefined. */
+const imported = (
+  life: Life,
+  own: Own & Arrived,
+  layout: Field<unknown>,
+  given: object,
+): object | undefined => {
+  const [{ stage }, mailbox] = [life.way, life.mailbox!];
+  const { fields, pending } = stage.addresses.imported(layout, given, own.hasWaited === true);
+  if (pending.length === 0) return fields;
+  const message = { ...own, hasWaited: true };
+  mailbox.local.putBack([{ message, trace: own.item.trace, cause: CAUSE.message }]);
+  mailbox.suspended = true;
+  void Promise.all(pending).then(() => mailbox.closed || stage.resume(mailbox));
+  return undefined;
+};
+
+/** Whether the receiver is a child that has ended permanently. */
+const isOver = ({ children }: Way, to: number): boolean => isReference(to) && !children.isOpen(to);
+
 /** Forwards a message to the remote actor. */
 const pass = (life: Life, message: Received, fx: Fx): void => {
   const { me, way } = life;
@@ -133,7 +113,7 @@ const pass = (life: Life, message: Received, fx: Fx): void => {
   const layouts = layoutsOf(way.declarationOf(me));
   const at = placeOf(layouts, kind);
   if (at < 0) return refuse(life, message, 'no-such-actor', UNKNOWN);
-  const body = encodeNested(kind, layouts[at]!.message, message, true);
+  const body = encoded(way, layouts[at]!, 'message', message);
   if (body.length > BODY_BYTES_MAX) return refuse(life, message, 'mailbox-full', tooLarge(body));
   const trace = out.trace();
   const costs = costOf({ body });
@@ -161,22 +141,36 @@ const pass = (life: Life, message: Received, fx: Fx): void => {
   return way.send(plainItem('deliver', known, { to: me, kind: at, n, trace, body }), costs);
 };
 
-const passOn = ({ way, said }: Life, to: number, fx: Fx): void => {
+const passOn = ({ way, said, mailbox }: Life, to: number, fx: Fx): void => {
   const own = said.get(to)!;
   for (let next = own.next(); next !== undefined; next = own.next()) {
     const { item, message } = next;
     const { n } = item;
-    fx.deliver(way.here(to), message as never, n, { kind: '\0confirmed', n, to } as never);
+    const [resume, { pending }] = [{ kind: '\0confirmed', n, to }, mailbox!.deliveries];
+    try {
+      fx.deliver(way.here(to), message as never, n, resume as never);
+    } catch (error) {
+      if (!isReference(to) || mailbox!.deliveries.pending !== pending) throw error;
+      // A local sender would have crashed. The remote one cannot see, for example, that a child is a pool that takes no deliveries.
+      fx.log('error', (error as Error).message);
+      const outcome = { ...resume, result: { ok: false, reason: 'poison' } };
+      mailbox!.own({ message: outcome, trace: item.trace, cause: CAUSE.answer });
+    }
     way.taken(to, item);
   }
+};
+
+/** Begins the deliveries to a new receiver, and forgets those to ended children. */
+const firstSaid = ({ way, said }: Life, to: number): PassingOn => {
+  for (const [other, { isOpen }] of said) if (!isOpen && isOver(way, other)) said.delete(other);
+  return said.set(to, new PassingOn()).get(to)!;
 };
 
 const deliver = (life: Life, to: number, item: Item, message: Message, fx: Fx): void => {
   const { me, way } = life;
   const { n } = item;
   if (!Number.isSafeInteger(n)) throw new RangeError(`a delivery with the number ${n}`);
-  const said = life.said.get(to) ?? new PassingOn();
-  life.said.set(to, said);
+  const said = life.said.get(to) ?? firstSaid(life, to);
   if (n > said.last) {
     said.add(item, message);
     return passOn(life, to, fx);
@@ -188,13 +182,17 @@ const deliver = (life: Life, to: number, item: Item, message: Message, fx: Fx): 
 };
 
 /** Forwards a message from the remote actor to its local receiver. */
-const say = (life: Life, { item, to }: Own & { kind: '\0say' }, fx: Fx): void => {
+const say = (life: Life, own: Own & { kind: '\0say' }, fx: Fx): void => {
+  const { item, to } = own;
   const { way } = life;
   const layout = layoutsOf(way.declarationOf(to))[item.kind];
   if (layout?.what !== item.what) {
     throw new RangeError(`${item.what} of a message ${layout?.kind ?? item.kind}`);
   }
-  const message = fieldsFrom(layout.message, item.body) as { kind: string };
+  const given = fieldsFrom(layout.message, item.body);
+  const fields = layout.hasAddresses ? imported(life, own, layout.message, given) : given;
+  if (fields === undefined) return;
+  const message = fields as { kind: string };
   message.kind = layout.kind;
   if (item.what === 'deliver') return deliver(life, to, item, message, fx);
   if (item.what === 'tell') fx.tell(way.here(to), message as never);
@@ -217,20 +215,41 @@ const sayRecords = (life: Life, own: Relayed): void => {
   } else if (isLast) way.taken(to, item);
 };
 
+/** Drops a message to an ended child. Questions and deliveries fail when the peer hears of that end. */
+const drop = ({ way, mailbox }: Life, own: Own & { kind: '\0say' | '\0records' }): void => {
+  way.stage.lost(mailbox!, own.to, tellsIn(own));
+  if (own.kind === '\0say' || own.isLast) way.taken(own.to, own.item);
+};
+
+const reply = (life: Life, own: Own & Arrived, fx: Fx): void => {
+  const { me, way, questions, mailbox } = life;
+  const { what, kind, n, body } = own.item;
+  const question = questions.get(n);
+  if (question === undefined) return;
+  if (what === 'no-room') {
+    questions.delete(n);
+    const failure = kind === MEMBER_ENDED ? 'target-restarted' : 'mailbox-full';
+    return mailbox!.fx.decline(question.replyTo, failure);
+  }
+  const theirs = layoutsOf(way.declarationOf(me))[question.kind]!;
+  let fields: object | undefined = fieldsFrom(theirs.answer, body);
+  if (theirs.hasAddresses) {
+    const ours = layoutsOf(mailbox!.actor.self.declaration);
+    fields = imported(life, own, ours[placeOf(ours, theirs.kind)]!.answer, fields);
+    if (fields === undefined) return;
+  }
+  questions.delete(n);
+  fx.reply(question.replyTo, fields);
+};
+
 /** Handles the peer's answers, confirmations, cancellations and termination notices. */
-const hear = (life: Life, item: Item, fx: Fx): void => {
-  const { me, way, questions, deliveries } = life;
+const hear = (life: Life, own: Own & Arrived, fx: Fx): void => {
+  const { me, way, deliveries } = life;
+  const { item } = own;
   switch (item.what) {
     case 'no-room':
-    case 'answer': {
-      const question = questions.get(item.n);
-      questions.delete(item.n);
-      if (question === undefined) return;
-      if (item.what === 'no-room')
-        return life.mailbox!.fx.decline(question.replyTo, 'mailbox-full');
-      const { answer } = layoutsOf(way.declarationOf(me))[question.kind]!;
-      return fx.reply(question.replyTo, fieldsFrom(answer, item.body));
-    }
+    case 'answer':
+      return reply(life, own, fx);
     case 'confirm':
     case 'poison': {
       const key = `${item.to} ${item.n}`;
@@ -245,8 +264,8 @@ const hear = (life: Life, item: Item, fx: Fx): void => {
       return fx.giveUp(`${item.n}`);
     case 'ended':
       // Later messages are left to the next incarnation. One that met a full mailbox now would be lost with this incarnation.
-      if (item.n !== 1) life.mailbox!.suspended = true;
-      else
+      life.mailbox!.suspended = true;
+      if (item.n === 1)
         for (const [to, said] of life.said) for (const left of said.abandon()) way.taken(to, left);
       return way.left(me, item);
     default:
@@ -257,9 +276,10 @@ const hear = (life: Life, item: Item, fx: Fx): void => {
 /** Malformed input from a peer closes the connection. It must never crash a local actor. */
 const take = (life: Life, own: Own & { kind: '\0say' | '\0heard' | '\0records' }, fx: Fx): void => {
   try {
-    if (own.kind === '\0say') say(life, own, fx);
-    else if (own.kind === '\0records') sayRecords(life, own);
-    else hear(life, own.item, fx);
+    if (own.kind === '\0heard') hear(life, own, fx);
+    else if (isOver(life.way, own.to)) drop(life, own);
+    else if (own.kind === '\0say') say(life, own, fx);
+    else sayRecords(life, own);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     life.way.refuse(error);
@@ -279,12 +299,16 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
       if (!result.ok) {
         // Other failures need no report: the asker has the same deadline, and is notified separately if the receiver ends.
         if (result.error === 'mailbox-full') way.send(plainItem('no-room', to, { n: item.n }));
+        // The peer does not know the members of a child's pool, and hears nothing of their ends.
+        if (result.error === 'target-restarted' && way.children.isPool(to))
+          way.send(plainItem('no-room', to, { n: item.n, kind: MEMBER_ENDED }));
         return;
       }
-      const { kind, answer } = layoutsOf(way.declarationOf(to))[item.kind]!;
-      const body = encodeNested(kind, answer, result.value, true);
+      const layout = layoutsOf(way.declarationOf(to))[item.kind];
+      if (layout === undefined) return; // The end of this child has been reported.
+      const body = encoded(way, layout, 'answer', result.value);
       if (body.length > BODY_BYTES_MAX) {
-        fx.log('error', `the answer to ${kind}: ${tooLarge(body)}`);
+        fx.log('error', `the answer to ${layout.kind}: ${tooLarge(body)}`);
         return way.send(plainItem('no-room', to, { n: item.n }));
       }
       const trace = life.mailbox!.out.trace();
@@ -295,7 +319,8 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
       const said = life.said.get(to)!;
       said.ended();
       passOn(life, to, fx);
-      if (!result.ok && result.reason !== 'poison') return; // The receiver has ended permanently, which is reported separately.
+      // The permanent end of the receiver is reported separately, unless it is only one member of a child's pool.
+      if (!result.ok && result.reason !== 'poison' && !way.children.isOpen(to)) return;
       said.done = n;
       if (!result.ok) said.poisoned(n);
       return way.send(plainItem(result.ok ? 'confirm' : 'poison', to, { n, to: me }));

@@ -6,7 +6,8 @@ import type { Message } from '../mailbox/message.ts';
 import type { Debts } from './debts.ts';
 import type { Loads } from './loads.ts';
 import type { Stage } from './stage.ts';
-import { plainItem, type Way } from './stand-in.ts';
+import { plainItem } from './stand-in.ts';
+import type { Way } from './way.ts';
 import type { Item } from './wire.ts';
 
 const REASONS: readonly EndReason[] = ['shutdown', 'normal', 'halt', 'crash', 'unreachable'];
@@ -22,6 +23,8 @@ type Peer = Pick<Way, 'send'> & {
   readonly program: Mailbox | undefined;
   readonly debts: Debts;
   readonly loads: Loads;
+  /** Whether the outcome of one of its deliveries to this receiver is still to be sent. */
+  isDelivering(to: number): boolean;
 };
 
 export class Terminations {
@@ -52,17 +55,23 @@ export class Terminations {
     if (isGone || incarnation !== this.announced.get(actor)) {
       // A stopping node may start again, so deliveries to its actors must wait, as they do after a node crash.
       const isForGood = isGone && !this.stage.isLeaving(actor);
-      if (this.isEarly(actor, isForGood)) return false;
+      if (this.isEarly(actor, [actor], isForGood)) return false;
       this.announce(actor, incarnation, reason ?? 'crash', isForGood);
     }
     if (!isGone) this.watch(actor);
     return true;
   }
 
-  /** Whether a report of the actor's end would overtake its last answers or, if it has ended permanently, its last messages. */
-  isEarly(actor: number, isForGood: boolean): boolean {
-    if (isForGood && this.stage.hasUnsent(actor, this.peer.mailboxes)) return true;
-    return this.peer.debts.hasUnsent(actor) || this.awaitingLastOf(actor).size > 0;
+  /**
+   * Whether a report of the end of `to`, which consists of `actors`, would overtake its last answers or, if it has ended permanently,
+   * its last messages and confirmations.
+   */
+  isEarly(to: number, actors: readonly number[], isForGood: boolean): boolean {
+    const { stage, peer } = this;
+    if (isForGood && peer.isDelivering(to)) return true;
+    if (isForGood && actors.some((actor) => stage.hasUnsent(actor, peer.mailboxes))) return true;
+    if ([to, ...actors].some((sender) => peer.debts.hasUnsent(sender))) return true;
+    return actors.some((actor) => this.awaitingLastOf(actor).size > 0);
   }
 
   /** The peer drops an actor's questions when it hears of its end, so that news must precede those of the next incarnation. */

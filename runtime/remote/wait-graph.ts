@@ -46,7 +46,7 @@ export class WaitGraph {
   search(blocked: ReadonlyMap<number, number>, lines: readonly Line[]): Circle | undefined {
     const { stage } = this;
     const { name } = stage.self();
-    const vertex = (actor: number, node = name): Vertex => ({ node, path: stage.pathOf(actor) });
+    const vertex = (actor: number): Vertex => ({ node: name, path: stage.pathOf(actor) });
     const own = new Map<number, Wait>();
     for (const [actor, on] of blocked) {
       const kind = stage.isStandIn(actor) ? 'stand-in' : 'actor';
@@ -56,7 +56,11 @@ export class WaitGraph {
     for (const line of lines) {
       // Whoever holds the credit, it comes back if its receiver goes on (overdraft.ts).
       for (const to of line.credit.short()) {
-        waits.push({ who: vertex(to, line.name), on: vertex(to), kind: 'credit' });
+        const actors = line.children.actorsOf(to);
+        const on = actors.find((actor) => blocked.has(actor)) ?? actors[0];
+        if (on === undefined) continue;
+        const who = { node: line.name, path: line.children.pathThere(to) };
+        waits.push({ who, on: vertex(on), kind: 'credit' });
       }
     }
     for (const line of lines) if (line.isUp) line.greet([], waits);

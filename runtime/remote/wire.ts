@@ -7,6 +7,7 @@
 import { crypto } from '#native/crypto.ts';
 import { TEXT_BYTES_MAX } from '#native/lanes/codecs.ts';
 import {
+  addressesIn,
   type Declaration,
   type Declared,
   type Field,
@@ -23,7 +24,7 @@ import { contextAt, putContext, type Trace } from '../trace/context.ts';
 /** The item types. A type's index is its code on the wire. */
 const WHATS = [
   ...(['tell', 'ask', 'answer', 'give-up', 'deliver', 'confirm', 'poison'] as const),
-  ...(['taken', 'ended', 'records', 'no-room', 'load', 'guest'] as const),
+  ...(['taken', 'ended', 'records', 'no-room', 'load', 'guest', 'lookup', 'found'] as const),
 ] as const;
 
 /** An item identifies actors by their places in the list from the sending node's greeting. */
@@ -53,6 +54,12 @@ export const costOf = ({ body }: Pick<Item, 'body'>): number => ITEM_BYTES + bod
 export const PROGRAM = 0xffffffff;
 /** Actor numbers from this one upwards denote actors that were started at run time (travellers.ts). */
 export const FIRST_GUEST = 1 << 24;
+/** Numbers from this one up to the guests' denote children for which the other node has a proxy (proxies.ts). */
+export const FIRST_REFERENCE = 1 << 20;
+export const isReference = (actor: number): boolean =>
+  actor >= FIRST_REFERENCE && actor < FIRST_GUEST;
+/** The `kind` of a `no-room` item by which a child's pool reports that the asked member has ended. */
+export const MEMBER_ENDED = 1;
 /** The kinds of a `guest` item. `named` gives a guest's path, and `noMore` ends the list of guests left from earlier sessions. */
 export const GUEST = { named: 0, noMore: 1 } as const;
 
@@ -152,12 +159,14 @@ const endOfRun = (view: DataView, at: number, from: number): number => {
   return end;
 };
 
-type Layout = {
+export type Layout = {
   readonly kind: string;
   /** Whether the message is a tell, a request or a delivery. */
   readonly what: Item['what'];
   readonly message: Field<unknown>;
   readonly answer: Field<unknown>;
+  /** Whether the message or its answer has an address field. */
+  readonly hasAddresses: boolean;
 };
 
 /** Shared-memory fields are sent as blobs, because machines cannot share memory. */
@@ -170,12 +179,13 @@ const sent = (fields: Fields): Field<unknown> =>
 
 /** The wire layouts of a declaration's messages, in declaration order. */
 export const layoutsOf = oncePer((declaration: Declaration): readonly Layout[] =>
-  Object.entries(declaration).map(([kind, declared]) => ({
-    kind,
-    what: isQuestion(declared) ? 'ask' : isDelivery(declared) ? 'deliver' : 'tell',
-    message: sent(fieldsOf(declared)),
-    answer: sent(isQuestion(declared) ? declared.answer : {}),
-  })),
+  Object.entries(declaration).map(([kind, declared]) => {
+    const what = isQuestion(declared) ? 'ask' : isDelivery(declared) ? 'deliver' : 'tell';
+    const message = sent(fieldsOf(declared));
+    const answer = sent(isQuestion(declared) ? declared.answer : {});
+    const hasAddresses = [message, answer].flatMap(addressesIn).length > 0;
+    return { kind, what, message, answer, hasAddresses };
+  }),
 );
 
 /** Decodes the fields of a message or an answer. Throws a RangeError for data that a local lane would not accept. */

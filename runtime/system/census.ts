@@ -7,7 +7,7 @@ import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { metricsBytes } from '../metrics/metrics.ts';
 import type { StartFailure } from '../outcomes.ts';
 import { SPEAKING } from '../remote/spread.ts';
-import type { ChildSpec, SupervisorSpec } from '../spec.ts';
+import { type ChildSpec, PROXIES_MAX, type SupervisorSpec } from '../spec.ts';
 import {
   type ActorPlace,
   actorsOf,
@@ -20,6 +20,7 @@ import {
 } from './directory.ts';
 import type { Member } from './member.ts';
 import { groupAt, withChild, withoutChild } from './supervision-tree.ts';
+import type { Proxied } from './thread.ts';
 
 /** The limits on concurrent actors that were started at run time, and on the additional threads for them. */
 export const STARTED_MAX = 1024;
@@ -69,6 +70,9 @@ export class Census {
   private readonly freeThreads: number[] = [];
   /** Places that guests have, or have left and that are not free yet. */
   private readonly lent = new Set<number>();
+  /** The same for proxies. */
+  private readonly proxied = new Set<number>();
+  /** The places that are kept for guests and proxies. */
   private readonly guestsMax: number;
   private readonly isOnlyNode: boolean;
   private threads: number;
@@ -84,7 +88,7 @@ export class Census {
     this.byPath = new Map(this.members.map((m) => [m.place.path, m]));
     this.original = [...this.places];
     this.threads = 1 + Math.max(-1, ...this.places.map((p) => p.thread));
-    this.guestsMax = this.places.some(({ at }) => at !== undefined) ? GUESTS_MAX : 0;
+    this.guestsMax = this.places.some(({ at }) => at !== undefined) ? GUESTS_MAX + PROXIES_MAX : 0;
     this.actorsMax = this.places.length + STARTED_MAX + this.guestsMax;
     this.threadsMax = this.threads + STARTED_THREADS_MAX;
   }
@@ -118,6 +122,21 @@ export class Census {
     return this.members.filter((m) => m.place.thread === thread);
   }
 
+  /** The proxies for children of other nodes. They are outside the tree. */
+  proxies(): readonly Member[] {
+    return [...this.proxied].flatMap((index) => (this.isProxy(index) ? this.member(index) : []));
+  }
+
+  isProxy(index: number): boolean {
+    return this.proxied.has(index) && this.places[index]!.vacant === undefined;
+  }
+
+  /** A new network thread needs the messages of the proxies, and of the local actors of the initial tree. */
+  isNetworked(index: number): boolean {
+    const { at, origin } = this.places[index]!;
+    return this.isProxy(index) || (at === undefined && origin === undefined);
+  }
+
   /** Assigns places to a child and its descendants. Throws a Refusal if that is not possible. */
   admit(under: string, child: ChildSpec): readonly Member[] {
     const group = groupAt(this.root, under);
@@ -133,11 +152,12 @@ export class Census {
       throw new Refusal('name-taken', `${origin} is there already`);
     }
     const free = this.freePlaces.length + this.actorsMax - this.places.length;
-    const left = free - (this.guestsMax - this.lent.size);
+    const left = free - (this.guestsMax - this.lent.size - this.proxied.size);
     if (entries.length > left) throw new Refusal('too-many', this.crowdText(STARTED_MAX - left));
     const before = this.members;
     try {
-      for (const entry of entries) this.settle(entry, origin);
+      const startId = Buffer.from(crypto.getRandomValues(new Uint8Array(6))).toString('hex');
+      for (const entry of entries) this.settle(entry, origin, startId);
     } catch (error) {
       const settled = this.members.slice(before.length);
       this.members = before;
@@ -160,14 +180,22 @@ export class Census {
 
   /**
    * Assigns a place outside the tree to the actor at path `there` on the node of `program`. The guest's path is prefixed with the
-   * program's, because durable mailboxes identify senders by path. Returns undefined if there are too many guests.
+   * program's, because durable mailboxes identify senders by path. Returns undefined if there are too many guests or proxies.
    */
-  lend(program: Member, there: string): Member | undefined {
-    if (this.lent.size === this.guestsMax) return undefined;
+  lend(program: Member, there: string, proxy?: Proxied): Member | undefined {
+    const [taken, most] = proxy ? [this.proxied, PROXIES_MAX] : [this.lent, GUESTS_MAX];
+    if (taken.size === most) return undefined;
     const index = this.freePlaces.shift() ?? this.places.length;
     const path = joinPath(program.place.path, there);
-    const guest = { ...program, place: { ...program.place, index, path, origin: path } };
-    this.lent.add(index);
+    const { name: actor, mailbox } = proxy ?? { ...program.spec, name: program.place.actor };
+    const place = { ...program.place, index, path, origin: path, actor, mailbox };
+    const guest: Member = {
+      ...program,
+      place,
+      spec: { ...program.spec, mailbox },
+      state: 'running',
+    };
+    taken.add(index);
     this.places[index] = guest.place;
     this.byIndex[index] = guest;
     return guest;
@@ -187,6 +215,7 @@ export class Census {
     for (const { place } of members) {
       this.freePlaces.push(place.index);
       this.lent.delete(place.index);
+      this.proxied.delete(place.index);
       const isUsed = running.has(place.thread) || this.residents(place.thread).length > 0;
       if (!isUsed && !this.freeThreads.includes(place.thread)) this.freeThreads.push(place.thread);
     }
@@ -209,7 +238,7 @@ export class Census {
     );
   }
 
-  private settle(entry: Entry, origin: string): void {
+  private settle(entry: Entry, origin: string, startId: string): void {
     const { path, spec, pool, member } = entry;
     const home = hostOf(path, spec.thread);
     const host = this.hostAt(home);
@@ -228,7 +257,7 @@ export class Census {
     const index = this.freePlaces.shift() ?? this.places.length;
     const standing = pool === undefined ? {} : { pool, member: member! };
     const { name, actor } = spec;
-    const one = memberOf(entry, { index, path, name, actor, thread, origin, ...standing });
+    const one = memberOf(entry, { index, path, name, actor, thread, origin, startId, ...standing });
     this.places[index] = one.place;
     this.byIndex[index] = one;
     this.byPath.set(path, one);

@@ -12,6 +12,7 @@ import type { Address, Started } from '../actor.ts';
 import { KEEPER } from '../durable/keeping.ts';
 import { withOwnMailboxes } from '../durable/lines.ts';
 import { wantedOf } from '../mailbox/starting.ts';
+import { referenceIn } from '../remote/references.ts';
 import { type ChildSpec, SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
 import { Refusal } from './census.ts';
 import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
@@ -112,6 +113,10 @@ export class Children {
     const path = branch.slice(1);
     if (!branch.startsWith('.')) {
       throw new RangeError('only what was started at run time can be stopped, by its address');
+    }
+    const far = referenceIn(branch);
+    if (far !== undefined) {
+      throw new RangeError(`${far.path} runs on ${far.node}, and only that node can stop it`);
     }
     const line = this.lineAt(path);
     if (line !== undefined) return this.end(line);

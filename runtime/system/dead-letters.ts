@@ -63,6 +63,8 @@ export class DeadLetterBook {
       this.addAtStop(unhandledOf(member) - (this.unhandledBefore.get(member) ?? 0));
       if (!this.counted.has(member)) this.left(member, this.population.toldTo(member));
     }
+    for (const proxy of this.population.census.proxies())
+      this.left(proxy, this.population.toldTo(proxy));
   }
 
   /** An actor has ended for good and left messages of other actors unread. */

@@ -21,6 +21,8 @@ export type ActorPlace = {
   readonly mailbox?: Pick<ActorSpec['mailbox'], 'depth' | 'onFull'>;
   /** For an actor started at run time, the path of the child that it was started with. */
   readonly origin?: string;
+  /** Distinguishes that child from earlier and later ones with the same path, also across processes. */
+  readonly startId?: string;
   /** The number of the actor's first incarnation, since other actors may have used this place before. */
   readonly firstLife?: number;
   /** The other node on which it runs. */

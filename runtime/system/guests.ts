@@ -1,16 +1,19 @@
 /**
- * Places for actors that other nodes have started at run time, and that deliver to actors here (remote/guests.ts). These guests are
- * outside the tree and unsupervised: they end when their node says so, or with the thread of the stand-ins.
+ * Places for actors that other nodes have started at run time: guests, which deliver to actors here (remote/guests.ts), and proxies,
+ * to which actors here send (remote/proxies.ts). Both are outside the tree and unsupervised, and end when their node says so.
  */
+
 import { err, ok, type Result } from '#proto/result.ts';
 import { programPath } from '../remote/spread.ts';
+import { PROXIES_MAX } from '../spec.ts';
 import { GUESTS_MAX } from './census.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
+import type { GuestControl, Proxied } from './thread.ts';
 import { Vacancies } from './vacancies.ts';
 
 export class GuestPlaces {
-  private readonly population: Population;
+  readonly population: Population;
   private readonly vacancies: Vacancies;
   private readonly byPlace = new Map<number, Member>();
 
@@ -20,15 +23,17 @@ export class GuestPlaces {
   }
 
   /** Resolves to the place when every thread knows it. `path` is that of the actor on its own node. */
-  async seat(node: string, path: string): Promise<Result<number, string>> {
+  async seat(node: string, path: string, proxy?: Proxied): Promise<Result<number, string>> {
     const { population } = this;
     const program = population.census.memberAt(programPath(node));
-    const guest = program && population.census.lend(program, path);
+    const guest = program && population.census.lend(program, path, proxy);
     if (guest === undefined) {
+      if (proxy) return err(`this node already reaches ${PROXIES_MAX} children of other nodes`);
       return err(`${GUESTS_MAX} actors that other nodes have started deliver here already`);
     }
     const { index } = guest.place;
     this.byPlace.set(index, guest);
+    if (proxy) population.protocols.set(index, proxy.declaration);
     try {
       await population.seat([guest]);
       return ok(index);
@@ -47,10 +52,14 @@ export class GuestPlaces {
     await this.vacancies.add([guest]);
   }
 
-  /** Dismisses the guests of a dead thread. */
+  /** Dismisses the guests of a dead thread. Its proxies wait for the next one, because actors keep their addresses. */
   bury(thread: number): void {
-    for (const { place } of this.byPlace.values()) {
-      if (place.thread === thread) void this.dismiss(place.index);
+    const { population } = this;
+    for (const [index, guest] of this.byPlace) {
+      if (guest.place.thread !== thread) continue;
+      const stays = population.census.isProxy(index) && !population.isGone(guest);
+      if (stays) population.end(guest, false);
+      else void this.dismiss(index);
     }
   }
 
@@ -59,3 +68,17 @@ export class GuestPlaces {
     this.vacancies.close();
   }
 }
+
+/** `places` is a getter, because they are created after the threads' interface. */
+export const guestControl = (places: () => GuestPlaces): GuestControl => ({
+  seatGuest: (...call) => places().seat(...call),
+  dismissGuest: (place) => places().dismiss(place),
+  declarationOf: async (actor) => {
+    const { census, protocols } = places().population;
+    return census.member(actor).address === undefined ? undefined : protocols.get(actor);
+  },
+  eventsRead: async (thread) => {
+    const threads = places().population.threads();
+    await threads.find(({ index }) => index === thread)?.eventsRead();
+  },
+});

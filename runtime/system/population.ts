@@ -17,7 +17,6 @@ import type { TapSpec } from '../trace/tap.ts';
 import { Census } from './census.ts';
 import { fillCodeCache } from './code-cache.ts';
 import { type InHand, readRecord } from './death.ts';
-import type { ActorPlace } from './directory.ts';
 import { knownSendings } from './known-sendings.ts';
 import { layLanes } from './laying.ts';
 import { Links, readersOf } from './links.ts';
@@ -45,9 +44,6 @@ export type PopulationListener = ThreadListener & {
   /** Called when spare threads keep exiting, so that no more are started. */
   readonly broken: (error: Error) => void;
 };
-
-/** Other nodes see only the local actors that were part of the initial tree. */
-const isShown = ({ at, origin }: ActorPlace): boolean => at === undefined && origin === undefined;
 
 export class Population {
   readonly census: Census;
@@ -291,7 +287,7 @@ export class Population {
   /** If this thread hosts the stand-ins, connects it to the other nodes. */
   private reach(thread: Thread): Promise<void>[] {
     if (!this.residents(thread.index).some((m) => m.spec.at !== undefined)) return [];
-    const here = [...this.protocols].filter(([index]) => isShown(this.census.places[index]!));
+    const here = [...this.protocols].filter(([index]) => this.census.isNetworked(index));
     return [whileAlive(thread, thread.control.spread(here), 'listening for other nodes')];
   }
 
@@ -346,7 +342,8 @@ export class Population {
    * handling are suspected as poison, unless the thread was ended from outside through no fault of its own.
    */
   bury(thread: number, why: End | 'own'): void {
-    for (const { place, spec } of this.residents(thread)) {
+    const proxies = this.census.proxies().filter(({ place }) => place.thread === thread);
+    for (const { place, spec } of [...this.residents(thread), ...proxies]) {
       const hand = new Hand(this.memory.hands, place.index, spec.mailbox.attempts);
       if (why === 'own' || why === 'faulty') putBack(hand, this.links.to(place.index));
       else hand.acquit();

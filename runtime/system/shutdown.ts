@@ -34,6 +34,8 @@ export const hurried = (phases: readonly ShutdownPhase[]): ShutdownTimes => {
 const ASK_DRAIN_MS = 1000;
 /** The part of `shutdownMs` that a step in progress may take. With the default, that is ASK_DRAIN_MS. */
 const STEP_PART = 0.2;
+/** How long the program's tells may take to leave for the children of other nodes. Stand-ins in the tree have as long. */
+const PROXIES_MS = 500;
 /** How long a thread with no running actors may take to end. */
 const THREAD_END_MS = 5000;
 
@@ -142,11 +144,15 @@ export const shutDown = async (
   const course: Course = { stoppedBefore, order: [], late: new Set(), stuck: [] };
   const { order, late, stuck } = course;
   markLeaving(population);
+  const toProxies = population.census.proxies().flatMap((proxy) => on.told(proxy) ?? []);
+  // Tells left unsent become dead letters.
+  const sent = withDeadline(Promise.all(toProxies), PROXIES_MS, 'proxies').catch(() => {});
   let drainedMs = beganMs;
   for (const phase of phases) {
     drainedMs += phase.deadlineMs;
     await drainPhase(population, phase, drainedMs, course, on);
   }
+  await sent;
   on.report({ kind: 'phase', phase: 'stop' });
   const untilMs = drainedMs + stopMs * (1 - RESERVE_PART);
   const endings: Promise<void>[] = [];
@@ -170,6 +176,7 @@ export const shutDown = async (
     endings.push(ended.then(told, () => told(false)));
   }
   await Promise.all(endings);
+  for (const proxy of population.census.proxies()) population.end(proxy, true);
   on.report({ kind: 'phase', phase: 'stopped' });
   return { order, late: [...late], stuck, elapsedMs: performance.now() - beganMs };
 };

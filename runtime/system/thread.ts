@@ -190,7 +190,7 @@ export type ThreadControl = {
    * yet to confirm a delivery from one of them. Their places must not be reused then.
    */
   part(actors: readonly number[]): boolean;
-  /** Gives the thread of the stand-ins the protocols of this node's actors. The thread then connects to the other nodes. */
+  /** Gives the thread of the stand-ins the protocols of this node's actors and proxies. The thread then connects to the other nodes. */
   spread(declarations: readonly (readonly [number, Declaration])[]): Promise<void>;
   /** Tells the other nodes who has long waited for whom here. Returns a deadlock between nodes that this one has to break. */
   circle(blocked: ReadonlyMap<number, number>): Circle | undefined;
@@ -224,17 +224,33 @@ export type Wanted = { readonly name: string; readonly kinds: readonly string[] 
 export type StartedLine = ChildOptions & { readonly under?: string };
 export type StartedAt = Ok<string> | (Err<StartFailure> & { readonly reason: string });
 
-/** What a thread calls on the main thread. */
-export type MainControl = SystemView & {
-  /** `path` is the path of the calling actor. */
-  start(path: string, of: Wanted, child: StartedLine): Promise<StartedAt>;
-  /** Stops the child at this path. */
-  stop(path: string): Promise<void>;
-  /** A place for the actor that another node has started at this path, or why there is none (guests.ts). */
-  seatGuest(node: string, path: string): Promise<Result<number, string>>;
-  dismissGuest(place: number): Promise<void>;
-  pool(module: string, task: string, argument: unknown): Promise<unknown>;
+/** The address by which this node sends to another node's child, and that child's mailbox settings. */
+export type Proxied = {
+  readonly name: string;
+  readonly declaration: Declaration;
+  readonly mailbox: NonNullable<ActorPlace['mailbox']>;
 };
+
+/** What the network thread calls on the main thread (guests.ts). */
+export type GuestControl = {
+  /** A place for the actor that another node has started at this path, or why there is none. With `proxy`, it can be sent to. */
+  seatGuest(node: string, path: string, proxy?: Proxied): Promise<Result<number, string>>;
+  dismissGuest(place: number): Promise<void>;
+  /** The messages of a local actor. Undefined until its module has been loaded. */
+  declarationOf(actor: number): Promise<Declaration | undefined>;
+  /** Resolves when the events that this thread has sent so far have been handled. */
+  eventsRead(thread: number): Promise<void>;
+};
+
+/** What a thread calls on the main thread. */
+export type MainControl = SystemView &
+  GuestControl & {
+    /** `path` is the path of the calling actor. */
+    start(path: string, of: Wanted, child: StartedLine): Promise<StartedAt>;
+    /** Stops the child at this path. */
+    stop(path: string): Promise<void>;
+    pool(module: string, task: string, argument: unknown): Promise<unknown>;
+  };
 
 /**
  * What follows from a crash on its thread. restarts: the next incarnation begins at once, as its supervisor has granted;

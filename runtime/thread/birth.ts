@@ -15,6 +15,7 @@ import { type OutLane, Routes } from '../mailbox/routes.ts';
 import type { Directory } from '../mailbox/services.ts';
 import { lanesOf } from '../mailbox/unheard.ts';
 import { loadsIn } from '../mailbox/work.ts';
+import type { ActorPlace } from '../system/directory.ts';
 import type { LinkTable } from '../system/link-table.ts';
 import { addresseesOf, servicesOf } from '../system/sendings.ts';
 import type { Link, ThreadSetup } from '../system/thread.ts';
@@ -24,6 +25,8 @@ import type { Machine } from './shell.ts';
 export type Lanes = {
   readonly links: LinkTable;
   readonly directory: Directory | undefined;
+  /** Called with places that have been taken or vacated at run time. */
+  admitted?: (places: readonly ActorPlace[]) => void;
   /** Called with actors that this thread no longer refers to, before their places are freed. */
   parted?: (actors: readonly number[]) => void;
   /** Creates a lane to an actor that has none from `from` yet. Without a declaration, the lane carries only answers. */

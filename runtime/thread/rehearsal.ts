@@ -170,7 +170,12 @@ export const rehearse = async (): Promise<void> => {
   const audience = new Audience();
   const nobody = () => Promise.reject(new Error('nobody is asked in a rehearsal'));
   const view = { tree: nobody, metrics: nobody, figures: nobody, notices: nobody };
-  const guests = { seatGuest: nobody, dismissGuest: nobody };
+  const guests = {
+    seatGuest: nobody,
+    dismissGuest: nobody,
+    declarationOf: nobody,
+    eventsRead: nobody,
+  };
   const main = { ...view, ...guests, pool: nobody, start: nobody, stop: nobody };
   const thread = new Residence(setup, { main, post: audience.tell, exit: () => {} });
   const { port1: inside, port2: outside } = new MessageChannel();

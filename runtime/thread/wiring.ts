@@ -34,6 +34,7 @@ const partFrom = (mailbox: Mailbox, actors: readonly number[]): boolean => {
 export class Wiring implements Lanes {
   links = new LinkTable();
   directory: Directory | undefined;
+  admitted?: (places: readonly ActorPlace[]) => void;
   parted?: (actors: readonly number[]) => void;
   private readonly setup: ThreadSetup;
   private readonly machine: Machine;
@@ -69,6 +70,7 @@ export class Wiring implements Lanes {
   admit(places: readonly ActorPlace[], mailboxes: Iterable<Mailbox>): void {
     for (const place of places) this.setup.places[place.index] = place;
     for (const { routes } of mailboxes) routes.renew();
+    this.admitted?.(places);
   }
 
   serve(table: ServiceTable): void {

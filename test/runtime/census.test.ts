@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { PROXIES_MAX } from '#runtime/spec.ts';
 import { Census, GUESTS_MAX, type Refusal, STARTED_MAX } from '#runtime/system/census.ts';
 import { resolve } from '#runtime/system/directory.ts';
 import { actor, supervisor } from '#test/kit/actors/system.ts';
@@ -64,11 +65,14 @@ test("the program's addresses find what a search of all places finds", () => {
   }
 });
 
-test('guests of other nodes have places of their own, and leave those of this node to its own actors', () => {
+test('guests and proxies have places of their own, and leave those of this node to its own actors', () => {
   const all = new Census(supervisor('root', [actor('far', here, { at: 'away' })]));
   const program = all.members[0]!;
   const guests = Array.from({ length: GUESTS_MAX }, (_, n) => all.lend(program, `g${n}`)!);
   expect(all.lend(program, 'late')).toBeUndefined();
+  const proxy = { name: 'worker', declaration: {}, mailbox: program.spec.mailbox };
+  for (let n = 0; n < PROXIES_MAX; n++) all.lend(program, `p${n}`, proxy);
+  expect(all.lend(program, 'late', proxy)).toBeUndefined();
   const one = (n: number) => actor(`c${n}`, here, { thread: '.far' });
   for (let n = 0; n < STARTED_MAX; n++) all.admit('', one(n));
   all.release(guests.slice(0, 1));

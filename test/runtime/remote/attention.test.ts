@@ -136,7 +136,10 @@ test('before it has reached another node it sleeps, so that neighbours may spin'
   const on = { ending: nothing, waking: nothing, pause: nothing, crash: nothing, mayBlock: never };
   const shell = new Shell(setup, machine, on);
   wakers.join(0);
-  new Stage({ shell, machine, setup } as unknown as Ground, new Map()).attend({
+  new Stage(
+    { shell, machine, setup: { ...setup, nodes: { me: 'home' } } } as unknown as Ground,
+    new Map(),
+  ).attend({
     isEmpty: true,
     hurry: never,
   });

@@ -61,7 +61,8 @@ const memoryFor = (actors: number, slabs: number, reserve: number) => ({
 const guestsIn = (places: ActorPlace[]) => {
   const seated = new Map<number, string>();
   const guests = { isFull: false, paths: (): readonly string[] => [...seated.values()] };
-  const main: Pick<MainControl, 'seatGuest' | 'dismissGuest'> = {
+  const main: Partial<MainControl> = {
+    eventsRead: () => turns(3),
     seatGuest: async (at, there) => {
       await turns(3);
       if (guests.isFull) return err('it is full');

@@ -17,7 +17,10 @@ import { who } from '../scripts.ts';
 type Watch = (event: RuntimeEvent) => void;
 
 /** Makes the keys of these nodes, and returns the function that starts one of them. */
-export const nodesOf = async (names: readonly string[]) => {
+export const nodesOf = async (
+  names: readonly string[],
+  whenOver: (stop: () => Promise<void>) => void = onTestFinished,
+) => {
   const folder = temporaryFolder('pair-');
   const nodes: Record<string, { address: string; key: string }> = {};
   for (const name of names) {
@@ -27,7 +30,7 @@ export const nodesOf = async (names: readonly string[]) => {
     nodes[name] = { address, key: Buffer.from(publicKey).toString('hex') };
   }
   const running: System[] = [];
-  onTestFinished(async () => {
+  whenOver(async () => {
     await Promise.all(running.map((system) => system.stop()));
     folder.remove();
   });

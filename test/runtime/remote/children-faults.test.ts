@@ -1,0 +1,69 @@
+/** What becomes of the address of another node's child when connections, threads and nodes end. */
+import { expect, test } from 'vitest';
+import { until } from '#test/kit/actors/system.ts';
+import type { Any } from './session.ts';
+import { pathOf, run, seen, startSessions, to } from './sessions.ts';
+
+const here = to('home');
+
+test('an address outlives the network thread of either node, but not the restart of its own node', async () => {
+  const { nodes, startFar, start, begin, meet, errors } = await startSessions();
+  const { home } = nodes;
+  const far = await startFar('ann');
+  await run(
+    home,
+    here,
+    ({ fx, state, peers: [ann] }) => {
+      state.hire = (n: number) => fx.deliver(ann, { kind: 'job', n }, n, { kind: 'done' });
+      state.on = ({ terminated }: Any) =>
+        terminated && !terminated.forGood && fx.watch(ann, { kind: 'ended' });
+      fx.watch(ann, { kind: 'ended' });
+    },
+    far,
+  );
+  for (const [n, node, path] of [
+    [1, home, 'nodes.away'],
+    [2, nodes.away, 'nodes.home'],
+  ]) {
+    await node.kill(path);
+    await run(home, here, `({ state }) => state.hire(${n})`);
+    expect(await seen(home, here, 2)).toEqual(['ended unreachable', 'done ok']);
+    expect(await seen(home, far, 1)).toEqual([`job ${n}`]);
+  }
+  // The node stops without a connection, so it cannot report the end of its child.
+  await Promise.all([nodes.away.kill('nodes.home'), nodes.away.stop()]);
+  expect(await seen(home, here, 1)).toEqual(['ended unreachable']);
+  await run(home, here, ({ state }) => state.hire(3));
+  await begin('away');
+  const namesake = await start('away', 'ann');
+  await meet();
+  expect(await seen(home, here, 2)).toEqual(['ended shutdown for good', 'done no-such-actor']);
+  expect(await seen(nodes.away, namesake, 0)).toEqual([]);
+  expect(errors()).toEqual([]);
+});
+
+test('a program’s last tells leave before it stops, and `drop-new` spares the senders to an unreachable child', async () => {
+  const { nodes, startFar, begin, meet } = await startSessions();
+  const far = await startFar('bob');
+  for (let n = 0; n < 50; n++) await nodes.home.tell(far, { kind: 'note', n });
+  await nodes.home.stop();
+  const lost = nodes.home.deadLetters().total;
+  expect(await seen(nodes.away, to('bob'), 50 - lost)).toHaveLength(50 - lost);
+  await begin('home');
+  await meet();
+  const { home, away } = nodes;
+  const lossy = await startFar('cat', { mailbox: { depth: 16, onFull: 'drop-new' } });
+  await Promise.all([away.kill('nodes.home'), away.stop()]);
+  await until(async () => (await pathOf(home, lossy)) === 'target-restarted');
+  await run(
+    home,
+    here,
+    ({ fx, peers }) => {
+      for (let n = 0; n < 100; n++) fx.tell(peers[0], { kind: 'note', n });
+    },
+    lossy,
+  );
+  await home.tell(lossy, { kind: 'note', n: 0 });
+  await home.stop();
+  expect(home.deadLetters().byReason).toEqual({ 'dropped-new': 84, 'actor-stopped': 17 });
+});
