@@ -36,11 +36,15 @@ const toldIn = (declared: Declared): readonly Declaration[] =>
  */
 export const addresseesOf = (actor: Actor, config: unknown): ReadonlySet<Declaration> => {
   const sends = sendsOf(actor, config).map((to) => to.declaration);
-  const answers = sends.flatMap((declaration) =>
-    Object.values(declaration).flatMap((one) => (isQuestion(one) ? toldIn(one.answer) : [])),
-  );
-  const told = Object.values(actor.self.declaration).flatMap(toldIn);
-  return new Set([...sends, ...answers, ...told]);
+  const all = new Set([...sends, ...Object.values(actor.self.declaration).flatMap(toldIn)]);
+  // The loop also visits what it adds, because an address from an answer can be asked in turn.
+  for (const declaration of all) {
+    const answers = Object.values(declaration).flatMap((one) =>
+      isQuestion(one) ? toldIn(one.answer) : [],
+    );
+    for (const further of answers) all.add(further);
+  }
+  return all;
 };
 
 /** A text that differs between two versions of an actor if they lay out any message that it receives or sends differently. */

@@ -167,7 +167,7 @@ const lettersTo = (
   log: Host['log'],
 ): Host['dead'] => {
   const letters = everySecond();
-  const undeclared = undeclaredCheck(places);
+  const undeclared = undeclaredCheck();
   const named = (peer: string): string =>
     peer.startsWith('#') ? (places[Number(peer.slice(1))]?.path ?? peer) : peer;
   return (mailbox, reason, peer, given, isTold = false) => {

@@ -48,8 +48,9 @@ test.each([
 });
 
 test('a thread remembers only the latest actors that were told of a mistake in their `sends`', () => {
-  const check = undeclaredCheck([placeOf('worker', 0)]);
-  const said = (path: string) => check({ path, actor: { sends: [] } } as never, 'worker');
+  const check = undeclaredCheck();
+  const routes = { isBarred: () => true };
+  const said = (path: string) => check({ path, routes, actor: { sends: [] } } as never, 'worker');
   expect([said('first'), said('first')]).toEqual([expect.any(String), undefined]);
   for (let k = 0; k < MANY; k++) said(`child-${k}`);
   expect([said(`child-${MANY - 1}`), said('first')]).toEqual([undefined, expect.any(String)]);

@@ -129,6 +129,13 @@ test('the address of an ended child stays the same, and reaches no namesake on e
   expect((await fetch('eve')).branch).toBe(first.branch);
   const second = await startFar('eve');
   await isFreed(first);
+  await run(
+    home,
+    here,
+    ({ fx, peers }) => fx.deliver(peers[0], { kind: 'job', n: 1 }, 1, { kind: 'done' }),
+    first,
+  );
+  expect(await seen(home, here, 1)).toEqual(['done no-such-actor']);
   expect(await pathOf(home, second)).toBe('eve');
 });
 
