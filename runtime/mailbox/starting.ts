@@ -5,6 +5,7 @@
 import { err, ok } from '#proto/result.ts';
 import type { Address } from '../actor.ts';
 import type { ChildOptions } from '../child-options.ts';
+import { shapesOf } from '../system/sendings.ts';
 import type { StartedLine, Wanted } from '../system/thread.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { ActorContext } from './actor-context.ts';
@@ -20,7 +21,14 @@ const sendable = <C extends ChildOptions>(child: C): C =>
 export const wantedOf = ({ name, declaration }: Address): Wanted => ({
   name,
   kinds: Object.keys(declaration ?? {}),
+  shapes: shapesOf(declaration ?? {}),
 });
+
+/** Plain JavaScript can leave out either argument of a start. */
+export const checkStart = (of: Address, child: StartedLine): void => {
+  if (of && child) return;
+  throw new TypeError("start needs an address and a child, such as { name: 'worker-1', module }");
+};
 
 export class Starting {
   /** The number of starts still in progress. */
@@ -37,6 +45,7 @@ export class Starting {
 
   start(of: Address, child: StartedLine, resume: Message): void {
     const { mailbox, host } = this;
+    checkStart(of, child);
     const line = sendable(child);
     const wanted = wantedOf(of);
     const trace = mailbox.out.trace();

@@ -11,7 +11,7 @@ import { err, ok } from '#proto/result.ts';
 import type { Address, Started } from '../actor.ts';
 import { KEEPER } from '../durable/keeping.ts';
 import { withOwnMailboxes } from '../durable/lines.ts';
-import { wantedOf } from '../mailbox/starting.ts';
+import { checkStart, wantedOf } from '../mailbox/starting.ts';
 import { referenceIn } from '../remote/references.ts';
 import { type ChildSpec, SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
 import { Refusal } from './census.ts';
@@ -79,6 +79,7 @@ export class Children {
 
   /** Implements `system.start`: the same as `fx.start`, with the result as a promise. */
   async startFor<D extends Declaration>(of: Address<D>, child: StartedLine): Promise<Started<D>> {
+    checkStart(of, child);
     const started = await this.start('', wantedOf(of), child);
     return started.ok ? ok({ ...of, branch: started.value }) : started;
   }

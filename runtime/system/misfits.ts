@@ -6,6 +6,7 @@
 import { type Found, indicesOf, resolve, standing } from './directory.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
+import { shapesOf } from './sendings.ts';
 import type { Wanted } from './thread.ts';
 
 /** Further addresses are not warned of, because a program may build their names at run time. */
@@ -29,10 +30,10 @@ export class Misfits {
   checkSends(): void {
     const { sends, census } = this.population;
     for (const one of sends.unresolved) this.warn(`address finds nobody: ${one}`);
-    for (const { from, actor: name, branch, kinds = [], service } of sends.all) {
+    for (const { from, actor: name, branch, kinds = [], shapes, service } of sends.all) {
       if (service !== undefined) continue;
       const found = resolve(census.places, census.places[from]!.path, name, branch);
-      this.checkFound({ name, kinds }, branch, found);
+      this.checkFound({ name, kinds, shapes }, branch, found);
     }
   }
 
@@ -45,8 +46,11 @@ export class Misfits {
   }
 
   /** `addressed` are the actors at or below `path` to which the address leads. */
-  check(path: string, { name, kinds }: Wanted, addressed: readonly Member[]): void {
-    if (kinds.length === 0 || addressed.some((member) => this.mayKnow(member, kinds))) return;
+  check(path: string, wanted: Wanted, addressed: readonly Member[]): void {
+    const { name, kinds } = wanted;
+    if (kinds.length === 0) return;
+    const knowing = addressed.find((member) => this.mayKnow(member, kinds));
+    if (knowing !== undefined) return this.checkLayout(path, wanted, knowing);
     const text = `${path} declares none of the messages of ${name}: is its \`module\` the right one?`;
     this.doubt(name, text);
   }
@@ -56,6 +60,20 @@ export class Misfits {
     const declaration = this.population.protocols.get(place.index);
     if (address === undefined || declaration === undefined) return true;
     return kinds.some((kind) => kind in declaration);
+  }
+
+  private checkLayout(path: string, { name, kinds, shapes }: Wanted, member: Member): void {
+    const declaration = this.population.protocols.get(member.place.index);
+    if (shapes === undefined || member.address === undefined || declaration === undefined) return;
+    const [own, ownShapes] = [Object.keys(declaration), shapesOf(declaration)];
+    const differs = (kind: string, k: number): boolean =>
+      own.includes(kind) && (own[k] !== kind || ownShapes[k] !== shapes[k]);
+    const kind = kinds.find(differs);
+    if (kind === undefined) return;
+    const how =
+      own.indexOf(kind) === kinds.indexOf(kind) ? 'with other fields' : 'in another position';
+    const fault = `${path} declares ${kind} ${how} than an address ${name} that leads to it`;
+    this.doubt(name, `${fault}, and may misread it: declare the address once, and import it`);
   }
 
   /** Looks for a child that the address would find if the child had the address's name. */

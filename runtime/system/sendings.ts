@@ -8,6 +8,7 @@ import {
   isDelivery,
   isQuestion,
 } from '#native/lanes/fields.ts';
+import { oncePer } from '#proto/once-per.ts';
 import type { Actor, Address, Sends, ServiceKey } from '../actor.ts';
 import { routingFault } from '../mailbox/router.ts';
 import type { ActorPlace } from './directory.ts';
@@ -66,6 +67,13 @@ export const layoutsOf = (actor: Actor, config: unknown): string => {
   return text;
 };
 
+/** A text for each message, which is equal in equal declarations. An address travels as a path, so its own messages are left out. */
+export const shapesOf = oncePer((declaration: Declaration): readonly string[] =>
+  Object.values(declaration).map((declared) =>
+    JSON.stringify(declared, (_, field) => (field?.code === 'address' ? field.of.name : field)),
+  ),
+);
+
 const ways = (declaration: Declaration): Pick<Sending, 'answers' | 'delivers'> => ({
   answers: Object.values(declaration).some(isQuestion),
   delivers: Object.values(declaration).some(isDelivery),
@@ -94,9 +102,9 @@ export const sendingsOf = (
     if (isService(to)) {
       return { from, actor: to.service, service: 'used', ...ways(to.declaration) };
     }
-    const kinds = Object.keys(to.declaration);
+    const [kinds, shapes] = [Object.keys(to.declaration), shapesOf(to.declaration)];
     const branch = to.branch === undefined ? {} : { branch: to.branch };
-    return { from, actor: to.name, ...branch, kinds, ...ways(to.declaration) };
+    return { from, actor: to.name, ...branch, kinds, shapes, ...ways(to.declaration) };
   });
   return [...offered, ...sent];
 };

@@ -110,6 +110,8 @@ export type Sending = {
   readonly branch?: string;
   /** The kinds of messages of an actor's address. */
   readonly kinds?: readonly string[];
+  /** The fields of each of them, as `shapesOf` (sendings.ts) describes them. */
+  readonly shapes?: readonly string[] | undefined;
   /** True if the protocol has questions, whose answers need a return lane. */
   readonly answers: boolean;
   /** True if the protocol has deliveries. */
@@ -219,7 +221,10 @@ export type Remote<T> = {
 };
 
 /** The name and the kinds of messages of the actor whose address a start returns. */
-export type Wanted = { readonly name: string; readonly kinds: readonly string[] };
+export type Wanted = Pick<Sending, 'shapes'> & {
+  readonly name: string;
+  readonly kinds: readonly string[];
+};
 /** A child as passed to `fx.start`. On success, `StartedAt` holds the child's full path. */
 export type StartedLine = ChildOptions & { readonly under?: string };
 export type StartedAt = Ok<string> | (Err<StartFailure> & { readonly reason: string });

@@ -231,3 +231,27 @@ test('a child of the initial tree that does not fit an address is named once, if
     "host is not found by the address viewer of its module: give it `actor: 'viewer'`",
   ]);
 });
+
+test('an address that declares a message unlike its actor does is named with that message', async () => {
+  const { run, note } = scripted.declaration;
+  const copies = {
+    shorter: { run, note: { ...note } },
+    shifted: { note },
+    swapped: { run, note: { text: note.text, n: note.n, key: note.key } },
+  };
+  for (const [name, declaration] of Object.entries(copies)) {
+    await system.start(address(name, declaration), { ...lineOf(name), actor: name });
+  }
+  const said = seen.flatMap((event) => (event.kind === 'log' ? event.text : []));
+  expect(said.filter((text) => text.includes('misread'))).toEqual([
+    expect.stringMatching(/^shifted declares note in another position/),
+    expect.stringMatching(/^swapped declares note with other fields/),
+  ]);
+});
+
+test('a start without a child, or with its two arguments in one, says what it needs', async () => {
+  const start = system.start as (...given: unknown[]) => Promise<unknown>;
+  for (const given of [[scripted], [lineOf('alone')], [undefined, lineOf('alone')]]) {
+    await expect(start(...given)).rejects.toThrow('start needs an address and a child');
+  }
+});
