@@ -4,15 +4,16 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { afterAll, expect, test } from 'vitest';
-import { NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { freePort } from '#test/kit/machine/ports.ts';
+import { launch, NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 
 const folder = temporaryFolder('cybermesh-programs-');
 afterAll(folder.remove);
 const library = new URL('../../runtime/library.ts', import.meta.url).href;
 const page = readFileSync(path.join(ROOT, 'docs/runtime-programs.md'), 'utf8');
 for (const [, name = '', code = ''] of page.matchAll(
-  /^`([a-z]+\.ts)`\n\n```ts\n([\s\S]*?)^```/gm,
+  /^`([a-z]+\.(?:ts|json))`\n\n```\w+\n([\s\S]*?)^```/gm,
 )) {
   writeFileSync(
     path.join(folder.path, name),
@@ -21,8 +22,8 @@ for (const [, name = '', code = ''] of page.matchAll(
 }
 writeFileSync(path.join(folder.path, 'package.json'), '{ "type": "module" }\n');
 
-const start = (file: string) => {
-  const child = spawn(NODE, [file], { cwd: folder.path, stdio: ['ignore', 'pipe', 'inherit'] });
+const start = (...args: string[]) => {
+  const child = spawn(NODE, args, { cwd: folder.path, stdio: ['ignore', 'pipe', 'inherit'] });
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   const line = async (): Promise<string> => (await lines.next()).value ?? '';
   return { child, line };
@@ -63,4 +64,19 @@ test('the service answers over HTTP, and after SIGTERM finishes and ends with co
   child.kill('SIGTERM');
   expect(await line()).toBe('2 names counted');
   expect(await ended).toEqual([0, null]);
+});
+
+test('the nodes of the shop show their keys, and each run of the office reaches the same cart', async () => {
+  const file = path.join(folder.path, 'nodes.json');
+  const nodes = JSON.parse(readFileSync(file, 'utf8'));
+  const finish = (name: string) => launch(NODE, ['shop.ts', name], { cwd: folder.path }).done;
+  for (const name of ['store', 'office']) {
+    const [key] = /[0-9a-f]{64}/.exec((await finish(name)).stderr)!;
+    nodes[name] = { key, address: `/ip4/127.0.0.1/tcp/${await freePort()}` };
+  }
+  writeFileSync(file, JSON.stringify(nodes));
+  const { child } = start('shop.ts', 'store');
+  onTestFinished(() => void child.kill('SIGKILL'));
+  expect(await finish('office')).toMatchObject({ code: 0, stdout: '1 x tea\n' });
+  expect(await finish('office')).toMatchObject({ code: 0, stdout: '2 x tea\n' });
 });

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { until } from '#test/kit/actors/system.ts';
 import { counted, numbersOf, run, scriptedLine, who } from '../scripts.ts';
 import { nodesOf, startPair } from './pair.ts';
+import * as sessions from './sessions.ts';
 
 const line = (name: string, at: string) => scriptedLine(name, { at, thread: '.nodes' });
 const fall = (): never => {
@@ -80,4 +81,50 @@ test('whoever watches an actor on a node that never comes hears of it, and the d
   // The new thread cannot know whether the old one had reached that node.
   const missed = await until(() => said.find((text) => text.startsWith('away has not been')));
   expect(missed).toContain('since the network thread restarted');
+});
+
+test('the confirmation or answer of a remote actor’s last step arrives before its end', async () => {
+  const line = { actor: 'session', module: sessions.moduleOf('session') };
+  const far = { ...line, at: 'away', restart: 'transient' } as const;
+  const children = [
+    { ...line, name: 'boss', at: 'home' },
+    { ...far, name: 'hired' },
+    { ...far, name: 'asked', thread: 'hired' },
+  ];
+  const begin = await nodesOf(['home', 'away']);
+  const [home, away] = await Promise.all([
+    begin('home', { children }),
+    begin('away', { children }),
+  ]);
+  const [boss, ...peers] = children.map(({ name }) => sessions.to(name));
+  const names = ['hired', 'asked'];
+  await until(async () => (await sessions.pathOf(home, peers[0])) === 'hired');
+  const hog = sessions.to('hog');
+  await away.start(hog, { ...line, name: 'hog', thread: '.nodes' });
+  for (const name of names) await away.inside.suspend(name);
+  await sessions.run(
+    home,
+    boss,
+    ({ fx, peers: [hired, asked] }) => {
+      fx.deliver(hired, { kind: 'lastJob', n: 1 }, 1, { kind: 'done' });
+      const code = '({ fx }) => fx.stop("normal")';
+      fx.ask(asked, { kind: 'run', n: 0, code, peers: [] }, { kind: 'answer' }, 600_000);
+    },
+    ...peers,
+  );
+  for (const name of names)
+    await until(async () =>
+      (await away.inside.inspect(name)).from.some(({ waiting }) => waiting > 0),
+    );
+  // The network thread is kept busy until both have ended, so it finds the outcomes and the ends together.
+  const hogging = sessions.run(
+    away,
+    hog,
+    ({ fx, peers }) => {
+      while (!peers.every((peer) => fx.host.gone(fx.routes.to(peer).target))) Atomics.pause();
+    },
+    ...peers,
+  );
+  await Promise.all([hogging, ...names.map((name) => away.inside.resume(name))]);
+  expect((await sessions.seen(home, boss, 2)).sort()).toEqual(['answer ok', 'done ok']);
 });

@@ -216,3 +216,22 @@ test('a session outlasts the 32 bits in which its frames are numbered', async ()
   }
   expect(away.said).toHaveLength(4);
 });
+
+test('a release that knows no references gets the addresses of children as plain paths', async () => {
+  const [home, away] = pair({}, {});
+  const receive = home.line.receive.bind(home.line);
+  home.line.receive = (frame) =>
+    receive(
+      frame[0] === 0
+        ? Buffer.from(`${Buffer.from(frame)}`.replace('"knowsReferences":true,', ''))
+        : frame,
+    );
+  await settle([home, away]);
+  const [path, reference] = [['path'], ['reference']];
+  for (const { line } of [home, away])
+    Object.assign(line.stage, { addresses: { exported: () => reference } });
+  expect([home, away].map(({ line }) => line.exported(struct({}), path))).toEqual([
+    path,
+    reference,
+  ]);
+});
