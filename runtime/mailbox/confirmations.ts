@@ -10,10 +10,11 @@
  * known.
  */
 const POISON_MAX = 1024;
-/** Array indices of the two counters and of the first poison number. */
+/** Array indices of the three counters and of the first poison number. */
 const UP_TO = 0;
 const POISONED = 1;
-const FIRST = 2;
+const ROUTED = 2;
+const FIRST = 3;
 
 export const confirmationsBytes = 8 * (FIRST + POISON_MAX);
 
@@ -31,6 +32,19 @@ export class Confirmations {
 
   publish(upTo: number): void {
     Atomics.store(this.words, UP_TO, BigInt(upTo));
+  }
+
+  /** The highest number that the sender has routed to this receiver as a member of a pool. */
+  get routedUpTo(): number {
+    return Number(Atomics.load(this.words, ROUTED));
+  }
+
+  hasConfirmedRouted(n: number): boolean {
+    return n <= this.upTo && n <= this.routedUpTo;
+  }
+
+  routed(n: number): void {
+    if (n > this.routedUpTo) Atomics.store(this.words, ROUTED, BigInt(n));
   }
 
   /** Records this delivery as poison. Must be called before the delivery is confirmed. */

@@ -63,7 +63,9 @@ export class Deliveries {
   /** `name` is the receiver's name in log lines and dead letters. */
   deliver(route: Route, name: string, message: Message, n: number, resume: Message): void {
     const trace = this.mailbox.out.trace();
-    if (route.lane === undefined || route.gone || route.confirmed === undefined) {
+    // A pool's member may have confirmed a repeated delivery before it ended.
+    const isOver = route.gone && !route.confirmed?.hasConfirmedRouted(n);
+    if (route.lane === undefined || isOver || route.confirmed === undefined) {
       const reason = route.lane === undefined ? 'no-such-actor' : 'actor-stopped';
       this.host.dead(this.mailbox, reason, name, message.kind);
       return this.settle(resume, trace, err('no-such-actor'));

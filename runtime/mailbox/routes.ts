@@ -78,6 +78,20 @@ export class Pool {
     this.last = at;
     return [this.members[at]!];
   }
+
+  /**
+   * The member of a `consistent-hash` pool that gets a delivery. A repeated delivery stays with its ended member if the substitute is
+   * past its number, because the substitute would confirm it as a duplicate without ever having seen it.
+   */
+  receiverOf(message: object, n: number): Route | undefined {
+    const { members, place } = this;
+    const wasRouted = (to: Route | undefined): boolean => n <= (to?.confirmed?.routedUpTo ?? 0);
+    const [living] = this.receivers(message);
+    if (!wasRouted(living)) return living;
+    const key = (message as { readonly [field: string]: unknown })[place.by ?? ''];
+    const hadIt = (member: number): boolean => wasRouted(members[member]);
+    return members[rendezvous(hashOf(key), members.length, hadIt)];
+  }
 }
 
 /** Marks an empty entry of the cache. With `undefined`, a message to `undefined` would take the route that was left there. */

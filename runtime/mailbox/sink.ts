@@ -132,8 +132,9 @@ export class Sink {
         `${to.name}: a delivery needs one receiver: a member, or consistent-hash`,
       );
     }
-    const one = route.pool === undefined ? route : route.pool.receivers(message)[0];
+    const one = route.pool === undefined ? route : route.pool.receiverOf(message, n);
     this.mailbox.deliveries.deliver(one ?? route, to.name, message, n, resume);
+    if (route.pool !== undefined) one?.confirmed?.routed(n);
   }
 
   confirm(delivery: Delivered): void {
