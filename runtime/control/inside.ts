@@ -127,6 +127,11 @@ export const insideOf = (outer: Outer): Inside => {
     resume: (path) => suspend(path, false),
     restart: async (path) => {
       const member = localMemberOf(population, path);
+      if (member.place.at !== undefined) {
+        throw new RangeError(
+          `${member.place.path} starts only with a connection: kill it to reconnect`,
+        );
+      }
       threadOf(population, member);
       outer.told(member, 'restarted by an operator');
       await outer.restart(member);

@@ -36,6 +36,7 @@ test('an intervention in an actor on another node is refused with the name of th
   for (const call of ['suspend', 'resume', 'restart', 'kill'] as const) {
     await expect.soft(home.inside[call]('far')).rejects.toThrow('far runs on the node away');
   }
+  await expect(home.inside.restart('nodes.away')).rejects.toThrow('kill it to reconnect');
   expect(home.notices()).toEqual([]);
   expect(await who(home, 'far')).toBe('far');
 });
