@@ -65,7 +65,7 @@ export class Addresses {
     const fields = withBranches(layout, given, (address) => {
       const reference = referenceIn(address.branch);
       if (reference === undefined) return address.branch;
-      if (reference.node === this.me) return `.${reference.path}`;
+      if (reference.node === this.me) return this.returned(address.name, reference);
       const importer = this.importers.get(reference.node);
       if (!hasWaited) importer?.add(address, reference);
       const seating = importer?.pending(address.name, reference);
@@ -73,6 +73,12 @@ export class Addresses {
       return branchOf(reference);
     }) as object;
     return { fields, pending };
+  }
+
+  /** A reference to an own child stays one, which finds nobody, if a namesake has taken the path. */
+  private returned(name: string, reference: Reference): string {
+    const { startId } = this.running.get(`${name} .${reference.path}`) ?? reference;
+    return startId === reference.startId ? `.${reference.path}` : branchOf(reference);
   }
 
   private bury(key: string, reference: Reference): void {

@@ -191,6 +191,7 @@ export class Line implements Way {
     this.credit.reset();
     this.loads.end();
     this.guests.lose();
+    for (const mailbox of this.mailboxes.values()) this.stage.pauses.cutShort(mailbox);
     for (const [index, item] of this.leaving) this.end(index, item);
     const program = this.isRefused ? -1 : this.stage.programOf(this.name);
     for (const [index, mailbox] of this.mailboxes) {

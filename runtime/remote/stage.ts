@@ -20,6 +20,7 @@ import { SWITCHES } from '../trace/sight.ts';
 import { Addresses } from './addresses.ts';
 import { Attention, type Outbox } from './attention.ts';
 import { freeAnswersOf } from './free-answers.ts';
+import { Pauses } from './pauses.ts';
 import { DISAGREEMENTS, programPath } from './spread.ts';
 
 /** What the thread gives to its stand-ins. */
@@ -38,6 +39,7 @@ export class Stage {
   /** The size of the large answers from all nodes that wait for their askers (large-answers.ts). */
   answerBytes = 0;
   readonly addresses: Addresses;
+  readonly pauses: Pauses;
   readonly places: readonly ActorPlace[];
   private readonly ground: Ground;
   /** The messages of the proxies (proxies.ts), by place. */
@@ -51,6 +53,7 @@ export class Stage {
   constructor(ground: Ground, declarations: ReadonlyMap<number, Declaration>) {
     this.ground = ground;
     this.places = ground.setup.places;
+    this.pauses = new Pauses(ground.shell, (standIn) => this.resume(standIn));
     this.addresses = new Addresses(ground.setup.nodes!.me);
     this.declarations = new Map([...declarations].filter(([actor]) => !this.isStandIn(actor)));
     this.proxied = new Map([...declarations].filter(([actor]) => this.isStandIn(actor)));

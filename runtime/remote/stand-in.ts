@@ -92,11 +92,9 @@ const imported = (
 ): object | undefined => {
   const [{ stage }, mailbox] = [life.way, life.mailbox!];
   const { fields, pending } = stage.addresses.imported(layout, given, own.hasWaited === true);
-  if (pending.length === 0) return fields;
+  if (!stage.pauses.begin(mailbox, pending)) return fields;
   const message = { ...own, hasWaited: true };
   mailbox.local.putBack([{ message, trace: own.item.trace, cause: CAUSE.message }]);
-  mailbox.suspended = true;
-  void Promise.all(pending).then(() => mailbox.closed || stage.resume(mailbox));
   return undefined;
 };
 

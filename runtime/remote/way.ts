@@ -18,7 +18,7 @@ export type Way = {
   declarationOf(actor: number): Address['declaration'];
   /** The children of this node for which the peer has proxies. */
   readonly children: { isOpen(number: number): boolean; isPool(number: number): boolean };
-  readonly stage: Pick<Stage, 'addresses' | 'lost' | 'resume'>;
+  readonly stage: Pick<Stage, 'addresses' | 'lost' | 'pauses'>;
   /** Translates the addresses in an outgoing message or answer. */
   exported(layout: Field<unknown>, fields: object): object;
   /** A number that no other open question has. */

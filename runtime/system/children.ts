@@ -116,7 +116,7 @@ export class Children {
       throw new RangeError('only what was started at run time can be stopped, by its address');
     }
     const far = referenceIn(branch);
-    if (far !== undefined) {
+    if (far !== undefined && far.node !== this.spec.node.name) {
       throw new RangeError(`${far.path} runs on ${far.node}, and only that node can stop it`);
     }
     const line = this.lineAt(path);

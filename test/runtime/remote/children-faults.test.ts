@@ -1,6 +1,7 @@
 /** What becomes of the address of another node's child when connections, threads and nodes end. */
 import { expect, test } from 'vitest';
 import { until } from '#test/kit/actors/system.ts';
+import { numbersOf } from '../scripts.ts';
 import type { Any } from './session.ts';
 import { pathOf, run, seen, startSessions, to } from './sessions.ts';
 
@@ -66,4 +67,83 @@ test('a program’s last tells leave before it stops, and `drop-new` spares the 
   await home.tell(lossy, { kind: 'note', n: 0 });
   await home.stop();
   expect(home.deadLetters().byReason).toEqual({ 'dropped-new': 84, 'actor-stopped': 17 });
+});
+
+test.each(['its sender', 'the connection'])(
+  'a delivery that an ended pool member left unread fails, also if it is repeated after the end of %s',
+  async (what) => {
+    const {
+      nodes: { home, away },
+      startFar,
+    } = await startSessions();
+    const pool = { size: 2, threads: 1, route: 'consistent-hash', by: 'n' };
+    const far = await startFar('pool', { pool });
+    const [node, sender, address] =
+      what === 'its sender' ? [away, to('away'), to('pool')] : [home, here, far];
+    const hire = (first: number, last: number) =>
+      run(
+        node,
+        sender,
+        `({ fx, peers }) => { for (let n = ${first}; n <= ${last}; n++) fx.deliver(peers[0], { kind: 'job', n }, n, { kind: 'done' + n }) }`,
+        address,
+      );
+    const [ending, staying] = [to('pool.pool-1'), to('pool.pool-2')];
+    await hire(1, 1);
+    expect(await seen(node, sender, 1)).toEqual(['done1 ok']);
+    await run(away, ending, ({ fx }) => void Object.assign(fx, { confirm: () => {} }));
+    await hire(2, 5);
+    expect(await seen(away, staying, 2)).toEqual(['job 3', 'job 5']);
+    if (node === home) await home.kill('nodes.away');
+    await run(away, ending, ({ fx }) => fx.stop('normal'));
+    await until(async () => (await pathOf(away, ending)) === 'no-such-actor');
+    if (node === away) {
+      await away.inside.restart('away');
+      await hire(1, 1);
+      expect(await seen(node, sender, 1)).toEqual(['done1 ok']);
+      await hire(2, 5);
+    }
+    await hire(6, 6);
+    const failure = node === home ? 'poison' : 'no-such-actor';
+    expect((await seen(node, sender, 5)).sort()).toEqual([
+      `done2 ${failure}`,
+      'done3 ok',
+      `done4 ${failure}`,
+      'done5 ok',
+      'done6 ok',
+    ]);
+  },
+);
+
+test('tells that wait for a busy thread to learn of a child arrive although their node stops', async () => {
+  const {
+    nodes: { home, away },
+    start,
+  } = await startSessions();
+  const [busy, child] = [
+    await start('home', 'busy', { thread: 'own' }),
+    await start('away', 'ann'),
+  ];
+  const blocked = run(
+    home,
+    busy,
+    ({ fx, peers }) => {
+      fx.gauge('busy', 1);
+      while (!fx.host.down(fx.routes.to(peers[0]).target)) Atomics.pause();
+    },
+    to('away'),
+  );
+  await until(() => numbersOf(home, 'busy')?.gauges.busy);
+  await run(
+    away,
+    to('away'),
+    ({ fx, peers: [host, ann] }) => {
+      fx.tell(host, { kind: 'meet', n: 1, peers: [ann] });
+      fx.tell(host, { kind: 'note', n: 2 });
+    },
+    here,
+    child,
+  );
+  await until(async () => (await home.inside.inspect('away')).own >= 2);
+  await Promise.all([away.stop(), blocked]);
+  expect(await seen(home, here, 2)).toEqual(['meet 1', 'note 2']);
 });

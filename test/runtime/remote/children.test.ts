@@ -136,6 +136,9 @@ test('the address of an ended child stays the same, and reaches no namesake on e
     first,
   );
   expect(await seen(home, here, 1)).toEqual(['done no-such-actor']);
+  const [returned] = await run(home, to('away'), ({ peers }) => peers, first);
+  expect(returned.branch).toBe(first.branch);
+  await away.stop(returned);
   expect(await pathOf(home, second)).toBe('eve');
 });
 

@@ -50,6 +50,7 @@ const node = (name: string, own: number, scorer: Declaration, other: () => Node)
     actorOf: () => ({}),
     rise: () => mailbox,
     fall: () => {},
+    pauses: { cutShort: () => {} },
     ignore: (one: unknown) => ignored.add(one),
     listen: (one: unknown) => ignored.delete(one),
     log: (_: string, text: string) => log.push(text),
