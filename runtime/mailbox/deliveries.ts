@@ -125,9 +125,9 @@ export class Deliveries {
     }
   }
 
-  /** Returns the unconfirmed deliveries, in order for each receiver. */
+  /** Returns the unconfirmed deliveries by number, because those for two members of a pool may be repeated to one. */
   unconfirmed(): readonly Pick<Item, 'n' | 'message' | 'resume'>[] {
-    return [...this.channels.values()].flatMap(({ items }) => items);
+    return [...this.channels.values()].flatMap(({ items }) => items).sort((a, b) => a.n - b.n);
   }
 
   /** Forgets receivers that have stopped permanently. Their pending deliveries have already been abandoned. */

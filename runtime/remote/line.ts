@@ -266,7 +266,8 @@ export class Line implements Way {
   private take(item: Item): void {
     if (item.what === 'lookup') return this.children.lookUp(item);
     const isSaid = ['tell', 'records', 'ask', 'deliver'].includes(item.what);
-    const [isOfChild, isToChild] = [!isSaid && isReference(item.from), isReference(item.to)];
+    const isOfChild = !isSaid && isReference(item.from);
+    const isToChild = isReference(item.to);
     const from = isOfChild ? this.proxies.placeOf(item.from) : this.roster.senderOf(item);
     const to = isToChild ? item.to : (this.roster.numbers[item.to] ?? -1);
     if (isSaid && to < 0) return; // This node has no such actor.

@@ -142,7 +142,7 @@ export class Stage {
     return this.ground.outside.main.declarationOf(actor);
   }
 
-  /** Resolves when new lanes from this thread have been sent to their receivers, as an end must wait for (last-answers.ts). */
+  /** Resolves when new lanes from this thread have been sent to their receivers. An end must wait for that (last-answers.ts). */
   lanesKnown(): Promise<void> {
     return this.ground.outside.main.eventsRead(this.ground.setup.thread);
   }

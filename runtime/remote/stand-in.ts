@@ -144,7 +144,8 @@ const passOn = ({ way, said, mailbox }: Life, to: number, fx: Fx): void => {
   for (let next = own.next(); next !== undefined; next = own.next()) {
     const { item, message } = next;
     const { n } = item;
-    const [resume, { pending }] = [{ kind: '\0confirmed', n, to }, mailbox!.deliveries];
+    const resume = { kind: '\0confirmed', n, to };
+    const { pending } = mailbox!.deliveries;
     try {
       fx.deliver(way.here(to), message as never, n, resume as never);
     } catch (error) {
