@@ -24,7 +24,7 @@ export const inspectionOf = (mailbox: Mailbox, places: readonly ActorPlace[]): I
     incarnation: out.incarnation,
     suspended,
     asleep: mailbox.rest === 'asleep',
-    own: local.length,
+    own: local.length + (mailbox.backlogs?.length ?? 0),
     from: inputs
       .map((lane) => ({ path: places[lane.index]!.path, waiting: lane.depth() }))
       .filter(({ waiting }) => waiting > 0),

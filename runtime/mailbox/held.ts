@@ -58,6 +58,18 @@ export class HeldMessages {
     this.host.touch(entry.lane);
   }
 
+  /** Returns an empty list of the same actor, whose messages do not stop it (backlogs.ts). */
+  another(): HeldMessages {
+    return new HeldMessages(this.mailbox, this.host, this.refused);
+  }
+
+  moveTo(other: HeldMessages): void {
+    other.sinceMs = performance.now();
+    other.length = other.items.push(...this.items.splice(0));
+    this.length = 0;
+    this.end();
+  }
+
   /** The lane that the first message waits for. */
   first(): Lane | undefined {
     return this.items[0]?.lane;

@@ -23,6 +23,7 @@ import { CAUSE } from '../trace/ring.ts';
 import { commandTrace } from '../trace/sight.ts';
 import type { ActorContext } from './actor-context.ts';
 import { Asking } from './asking.ts';
+import type { Backlogs } from './backlogs.ts';
 import { Cancellations } from './cancellations.ts';
 import { Deadlines } from './deadlines.ts';
 import { Deliveries } from './deliveries.ts';
@@ -82,6 +83,8 @@ export class Mailbox implements ActorContext {
   adapter: Adapter | undefined;
   /** Takes messages from a lane without decoding them. Returns their number, or 0 if the next message has to be decoded. */
   relay: ((lane: Lane) => number) | undefined;
+  /** Only the stand-in of another node's program has them. */
+  backlogs: Backlogs | undefined;
   /** Settles when the last io adapter has closed. */
   closing: Promise<void> | undefined;
   /** The input that the next pass begins with, so that all inputs get their turn. */

@@ -12,10 +12,17 @@ import { CAUSE } from '../trace/ring.ts';
 import { tellsIn } from './records.ts';
 import { branchOf } from './references.ts';
 import type { Stage } from './stage.ts';
-import { plainItem } from './stand-in.ts';
 import { endedItem, type Terminations } from './terminations.ts';
 import type { Own, Way } from './way.ts';
-import { costOf, fingerprintOf, type Item, isReference, jsonOf, misfit } from './wire.ts';
+import {
+  costOf,
+  fingerprintOf,
+  type Item,
+  isReference,
+  jsonOf,
+  misfit,
+  plainItem,
+} from './wire.ts';
 
 /** The body of a `lookup` item, as JSON. `declaration` is the one with which the peer sends. */
 export type Lookup = {
@@ -136,7 +143,9 @@ export class ExportedChildren {
     if (peer.terminations.isEarly(number, actors, isOver)) return false;
     if (isOver) {
       const last = actors.length > 0 ? stage.endedBy(actors[0]!) : reason;
-      this.close(endedItem(number, last ?? 'shutdown', true));
+      // `to` tells the peer whose tells to wait for. No child has the place 0, which stands for all senders.
+      const to = child.actors.length === 1 ? child.actors[0]! : 0;
+      this.close({ ...endedItem(number, last ?? 'shutdown', true), to });
     } else {
       peer.send(endedItem(number, reason ?? 'crash', false));
       this.watch(number, child);

@@ -6,9 +6,9 @@
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { Stage } from './stage.ts';
-import { plainItem, type StandIn, standInOf } from './stand-in.ts';
+import { type StandIn, standInOf } from './stand-in.ts';
 import type { Own, Way } from './way.ts';
-import { FIRST_GUEST, GUEST, type Item, PROGRAM } from './wire.ts';
+import { FIRST_GUEST, GUEST, type Item, PROGRAM, plainItem } from './wire.ts';
 
 /** This is several times what a node can run, because guests from its last session and departing guests count too. */
 const NAMED_MAX = 4096;

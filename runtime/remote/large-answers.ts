@@ -7,9 +7,8 @@ import type { Mailbox } from '../mailbox/mailbox.ts';
 import { LARGE_BYTES } from '../mailbox/message-size.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { Stage } from './stage.ts';
-import { plainItem } from './stand-in.ts';
 import type { Own } from './way.ts';
-import type { Item } from './wire.ts';
+import { type Item, plainItem } from './wire.ts';
 
 export class LargeAnswers {
   private readonly node: string;

@@ -10,7 +10,8 @@ import type { Stage } from './stage.ts';
 import type { Own } from './way.ts';
 
 /** Empties the queue of a stand-in, and returns the receiver of each told message that was in it. */
-export const takeTold = ({ local }: Mailbox): readonly number[] => {
+export const takeTold = ({ local, backlogs }: Mailbox): readonly number[] => {
+  backlogs?.abandon();
   const receivers: number[] = [];
   while (local.length > 0) {
     const own = local.shift().message as Own;
@@ -18,6 +19,13 @@ export const takeTold = ({ local }: Mailbox): readonly number[] => {
     for (let left = tellsIn(own); left > 0; left--) receivers.push(own.to);
   }
   return receivers;
+};
+
+/** Calls `done` when the stand-in of a program has passed on what it now has from this sender, or from all. */
+export const afterPassingOn = (program: Mailbox, done: () => void, from?: number): void => {
+  const ticket = { withdrawn: false, handled: () => program.backlogs!.afterwards(done, from) };
+  const message: Own = { kind: '\0last' };
+  program.own({ message, trace: undefined, cause: CAUSE.own, ticket });
 };
 
 export class Leftovers {
@@ -31,12 +39,11 @@ export class Leftovers {
 
   /** Ends the stand-in of the program once it has passed everything on. */
   passOn(program: Mailbox): void {
-    if (program.local.length + program.held.length === 0) return this.drop(program);
+    if (program.local.length + program.held.length === 0 && program.backlogs!.isEmpty)
+      return this.drop(program);
     this.program = program;
     const end = (): void => void (this.program === program && this.end());
-    const ticket = { withdrawn: false, handled: () => queueMicrotask(end) };
-    const message: Own = { kind: '\0last' };
-    program.own({ message, trace: undefined, cause: CAUSE.own, ticket });
+    afterPassingOn(program, () => queueMicrotask(end));
   }
 
   /** Ends the program's stand-in immediately, if it is still running. */

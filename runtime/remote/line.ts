@@ -5,6 +5,7 @@
  */
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Declaration, ReplyTo } from '../actor.ts';
+import { Backlogs } from '../mailbox/backlogs.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
@@ -216,6 +217,7 @@ export class Line implements Way {
     this.standIns.set(index, standIn);
     const mailbox = this.stage.rise(index, standIn.actor);
     standIn.bind(mailbox);
+    if (index === this.stage.programOf(this.name)) mailbox.backlogs = new Backlogs(mailbox);
     const isAlike = this.layout === LAYOUT && this.layoutOf(index) === undefined;
     if (isAlike) mailbox.relay = this.relay.out(index);
     this.mailboxes.set(index, mailbox);

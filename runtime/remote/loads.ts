@@ -5,8 +5,7 @@
  * A member that is not running has the maximum load.
  */
 import type { Stage } from './stage.ts';
-import { plainItem } from './stand-in.ts';
-import type { Item } from './wire.ts';
+import { type Item, plainItem } from './wire.ts';
 
 /** The polling interval. Polling starts when a member gets a tell or ends, and stops when it is running and idle. */
 const LOOK_MS = 5;

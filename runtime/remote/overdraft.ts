@@ -6,9 +6,8 @@
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { Credit } from './credit.ts';
 import type { Stage } from './stage.ts';
-import { plainItem } from './stand-in.ts';
 import type { Own, Way } from './way.ts';
-import { costOf, type Item } from './wire.ts';
+import { costOf, type Item, plainItem } from './wire.ts';
 
 /** The bound on the waiting messages of one node whose credit has been returned. */
 const OVERDRAFT_BYTES = 128 << 20;

@@ -6,12 +6,12 @@ import type { Address, Declaration } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { Lookup } from './exported-children.ts';
+import { afterPassingOn } from './leftovers.ts';
 import { proxyNameOf, type Reference, referenceIn } from './references.ts';
 import type { Stage } from './stage.ts';
-import { plainItem } from './stand-in.ts';
 import { endedItem } from './terminations.ts';
 import type { Own, Way } from './way.ts';
-import { FIRST_GUEST, FIRST_REFERENCE, type Item, jsonOf, misfit } from './wire.ts';
+import { FIRST_GUEST, FIRST_REFERENCE, type Item, jsonOf, misfit, plainItem } from './wire.ts';
 
 type RemoteChild = {
   readonly place: number;
@@ -114,11 +114,10 @@ export class Proxies {
       const who = `${this.byPlace.get(place)!.reference.path} on ${peer.name}`;
       stage.log('error', `${who} runs an incompatible release: ${Buffer.from(item.body)}`);
     }
-    const [last, end]: [Own, Own] = [{ kind: '\0last' }, { kind: '\0heard', item }];
-    const context = { trace: undefined, cause: CAUSE.own };
-    const handled = (): void =>
-      peer.mailboxes.get(this.placeOf(item.from))?.own({ ...context, message: end });
-    peer.program?.own({ ...context, message: last, ticket: { withdrawn: false, handled } });
+    const message: Own = { kind: '\0heard', item };
+    const own = { message, trace: undefined, cause: CAUSE.own };
+    const end = (): void => peer.mailboxes.get(this.placeOf(item.from))?.own(own);
+    afterPassingOn(peer.program!, end, item.to === 0 ? undefined : item.to);
   }
 
   /** Frees the place of a stand-in that has ended permanently, if it is a proxy. */

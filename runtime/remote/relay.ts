@@ -7,9 +7,8 @@ import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
 import { singly, takeRecords, tellRecords } from './records.ts';
 import type { Stage } from './stage.ts';
-import { plainItem } from './stand-in.ts';
 import type { Relayed, Way } from './way.ts';
-import { costOf, type Item } from './wire.ts';
+import { costOf, type Item, plainItem } from './wire.ts';
 
 export class Relay {
   private readonly stage: Stage;
@@ -53,9 +52,11 @@ export class Relay {
     let rest = item.body;
     const tell = (): void => {
       rest = tellRecords(mailbox, address, rest);
+      mailbox.backlogs?.stepped(to, item.from);
     };
     const { isWatched } = stage;
-    if (!isWatched && stage.says(mailbox, tell) && rest.length === 0) return way.taken(to, item);
+    const isDirect = !isWatched && !mailbox.backlogs?.blocks(to);
+    if (isDirect && stage.says(mailbox, tell) && rest.length === 0) return way.taken(to, item);
     const body = new Uint8Array(item.body); // Copy the body, because the frame's memory is reused.
     const left = body.subarray(body.length - rest.length);
     const all = isWatched ? singly(left) : [{ bytes: left, trace: undefined }];

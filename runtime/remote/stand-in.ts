@@ -3,56 +3,27 @@
  * the remote actor sends. So a remote actor has a mailbox, a life cycle and a place in the tree like a local one.
  */
 import { monotonicMs } from '#native/clock.ts';
-import type { Field } from '#native/lanes/fields.ts';
 import { encodeNested } from '#native/lanes/nested.ts';
-import type { Actor, Delivered, ReplyTo } from '../actor.ts';
+import type { Actor, ReplyTo } from '../actor.ts';
 import type { Declined } from '../mailbox/declining.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
-import type { Message, Received } from '../mailbox/message.ts';
+import type { Received } from '../mailbox/message.ts';
 import { SmallMap } from '../mailbox/small-map.ts';
-import { CAUSE } from '../trace/ring.ts';
-import { PassingOn } from './passing-on.ts';
-import { tellRecords, tellsIn } from './records.ts';
-import type { Arrived, Own, Relayed, Way } from './way.ts';
+import { forward, imported, passOn } from './inbound.ts';
+import type { Arrived, Fx, Life, Own, Way } from './way.ts';
 import {
   BODY_BYTES_MAX,
   costOf,
   fieldsFrom,
-  type Item,
-  isReference,
   type Layout,
   layoutsOf,
   MEMBER_ENDED,
   PROGRAM,
+  plainItem,
 } from './wire.ts';
-
-/** The data of one incarnation of a stand-in. */
-type Life = {
-  /** The stand-in's local actor index. */
-  readonly me: number;
-  readonly way: Way;
-  mailbox: Mailbox | undefined;
-  /** The open requests by number. `kind` is the message's index in the declaration. */
-  readonly questions: SmallMap<
-    number,
-    { readonly replyTo: ReplyTo<object>; readonly kind: number }
-  >;
-  readonly deliveries: Map<string, Delivered>;
-  /** The deliveries from the remote actor, by receiver. */
-  readonly said: Map<number, PassingOn>;
-};
-type Fx = Parameters<Actor['core']['step']>[2];
 
 /** The interval for checking whether an ended actor's last messages have been sent. */
 const ENDED_AGAIN_MS = 5;
-
-const NONE = new Uint8Array();
-/** The fields are assigned one by one, because an object spread would cost more than all other work on an item. */
-export const plainItem = (
-  what: Item['what'],
-  from: number,
-  { to = 0, kind = 0, n = 0, leftMs = 0, trace, body = NONE }: Partial<Item> = {},
-): Item => ({ what, to, from, kind, n, leftMs, trace, body });
 
 /** This runs for every message, so it uses a loop instead of a closure. */
 const placeOf = (layouts: ReturnType<typeof layoutsOf>, kind: string): number => {
@@ -82,24 +53,6 @@ const encoded = (
   const fields = layout.hasAddresses ? way.exported(field, given) : given;
   return encodeNested(layout.kind, field, fields, true);
 };
-
-/** Translates incoming addresses. If one needs a new proxy, the stand-in pauses, gets `own` again later, and this returns undefined. */
-const imported = (
-  life: Life,
-  own: Own & Arrived,
-  layout: Field<unknown>,
-  given: object,
-): object | undefined => {
-  const [{ stage }, mailbox] = [life.way, life.mailbox!];
-  const { fields, pending } = stage.addresses.imported(layout, given, own.hasWaited === true);
-  if (!stage.pauses.begin(mailbox, pending)) return fields;
-  const message = { ...own, hasWaited: true };
-  mailbox.local.putBack([{ message, trace: own.item.trace, cause: CAUSE.message }]);
-  return undefined;
-};
-
-/** Whether the receiver is a child that has ended permanently. */
-const isOver = ({ children }: Way, to: number): boolean => isReference(to) && !children.isOpen(to);
 
 /** Forwards a message to the remote actor. */
 const pass = (life: Life, message: Received, fx: Fx): void => {
@@ -137,87 +90,6 @@ const pass = (life: Life, message: Received, fx: Fx): void => {
   const { n } = delivery!;
   life.deliveries.set(`${known} ${n}`, delivery!);
   return way.send(plainItem('deliver', known, { to: me, kind: at, n, trace, body }), costs);
-};
-
-const passOn = ({ way, said, mailbox }: Life, to: number, fx: Fx): void => {
-  const own = said.get(to)!;
-  for (let next = own.next(); next !== undefined; next = own.next()) {
-    const { item, message } = next;
-    const { n } = item;
-    const resume = { kind: '\0confirmed', n, to };
-    const { pending } = mailbox!.deliveries;
-    try {
-      fx.deliver(way.here(to), message as never, n, resume as never);
-    } catch (error) {
-      if (!isReference(to) || mailbox!.deliveries.pending !== pending) throw error;
-      // A local sender would have crashed. The remote one cannot see, for example, that a child is a pool that takes no deliveries.
-      fx.log('error', (error as Error).message);
-      const outcome = { ...resume, result: { ok: false, reason: 'poison' } };
-      mailbox!.own({ message: outcome, trace: item.trace, cause: CAUSE.answer });
-    }
-    way.taken(to, item);
-  }
-};
-
-/** Begins the deliveries to a new receiver, and forgets those to ended children. */
-const firstSaid = ({ way, said }: Life, to: number): PassingOn => {
-  for (const [other, { isOpen }] of said) if (!isOpen && isOver(way, other)) said.delete(other);
-  return said.set(to, new PassingOn()).get(to)!;
-};
-
-const deliver = (life: Life, to: number, item: Item, message: Message, fx: Fx): void => {
-  const { me, way } = life;
-  const { n } = item;
-  if (!Number.isSafeInteger(n)) throw new RangeError(`a delivery with the number ${n}`);
-  const said = life.said.get(to) ?? firstSaid(life, to);
-  if (n > said.last) {
-    said.add(item, message);
-    return passOn(life, to, fx);
-  }
-  way.taken(to, item);
-  // This is a duplicate, sent because the stand-in on the sender's node has restarted.
-  if (n > said.done) return;
-  way.send(plainItem(said.poison.has(n) ? 'poison' : 'confirm', to, { n, to: me }));
-};
-
-/** Forwards a message from the remote actor to its local receiver. */
-const say = (life: Life, own: Own & { kind: '\0say' }, fx: Fx): void => {
-  const { item, to } = own;
-  const { way } = life;
-  const layout = layoutsOf(way.declarationOf(to))[item.kind];
-  if (layout?.what !== item.what) {
-    throw new RangeError(`${item.what} of a message ${layout?.kind ?? item.kind}`);
-  }
-  const given = fieldsFrom(layout.message, item.body);
-  const fields = layout.hasAddresses ? imported(life, own, layout.message, given) : given;
-  if (fields === undefined) return;
-  const message = fields as { kind: string };
-  message.kind = layout.kind;
-  if (item.what === 'deliver') return deliver(life, to, item, message, fx);
-  if (item.what === 'tell') fx.tell(way.here(to), message as never);
-  else {
-    const resume = { kind: '\0answered', item: { ...item, body: NONE }, to };
-    fx.ask(way.here(to), message as never, resume as never, item.leftMs, `${item.n}`);
-  }
-  way.taken(to, item);
-};
-
-/** Forwards a batch of records. If the mailbox fills up, the remaining records wait in order. */
-const sayRecords = (life: Life, own: Relayed): void => {
-  const { way } = life;
-  const { item, to, bytes, isLast } = own;
-  const mailbox = life.mailbox!;
-  const rest = tellRecords(mailbox, way.here(to), bytes);
-  if (rest.length > 0) {
-    const message = { ...own, bytes: rest } as Message;
-    mailbox.local.putBack([{ message, trace: undefined, cause: CAUSE.message }]);
-  } else if (isLast) way.taken(to, item);
-};
-
-/** Drops a message to an ended child. Questions and deliveries fail when the peer hears of that end. */
-const drop = ({ way, mailbox }: Life, own: Own & { kind: '\0say' | '\0records' }): void => {
-  way.stage.lost(mailbox!, own.to, tellsIn(own));
-  if (own.kind === '\0say' || own.isLast) way.taken(own.to, own.item);
 };
 
 const reply = (life: Life, own: Own & Arrived, fx: Fx): void => {
@@ -260,6 +132,7 @@ const hear = (life: Life, own: Own & Arrived, fx: Fx): void => {
       return;
     }
     case 'give-up':
+      life.postponed.delete(item.n);
       return fx.giveUp(`${item.n}`);
     case 'ended':
       // Later messages are left to the next incarnation. One that met a full mailbox now would be lost with this incarnation.
@@ -276,9 +149,7 @@ const hear = (life: Life, own: Own & Arrived, fx: Fx): void => {
 const take = (life: Life, own: Own & { kind: '\0say' | '\0heard' | '\0records' }, fx: Fx): void => {
   try {
     if (own.kind === '\0heard') hear(life, own, fx);
-    else if (isOver(life.way, own.to)) drop(life, own);
-    else if (own.kind === '\0say') say(life, own, fx);
-    else sayRecords(life, own);
+    else forward(life, own, fx);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     life.way.refuse(error);
@@ -356,7 +227,7 @@ export const standInOf = (
 ): StandIn => {
   const life: Life = {
     ...{ me, way, mailbox: undefined },
-    ...{ questions: new SmallMap(), deliveries: new Map(), said },
+    ...{ questions: new SmallMap(), deliveries: new Map(), said, postponed: new Set<number>() },
   };
   const core = {
     init: () => null,

@@ -6,9 +6,8 @@ import type { Message } from '../mailbox/message.ts';
 import type { Debts } from './debts.ts';
 import type { Loads } from './loads.ts';
 import type { Stage } from './stage.ts';
-import { plainItem } from './stand-in.ts';
 import type { Way } from './way.ts';
-import type { Item } from './wire.ts';
+import { type Item, plainItem } from './wire.ts';
 
 const REASONS: readonly EndReason[] = ['shutdown', 'normal', 'halt', 'crash', 'unreachable'];
 

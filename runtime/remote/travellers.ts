@@ -3,8 +3,7 @@
  * place cannot serve as its number, because a late confirmation would be credited to the next actor in that place.
  */
 import type { Stage } from './stage.ts';
-import { plainItem } from './stand-in.ts';
-import { FIRST_GUEST, GUEST, type Item, PROGRAM } from './wire.ts';
+import { FIRST_GUEST, GUEST, type Item, PROGRAM, plainItem } from './wire.ts';
 
 export class Travellers {
   private readonly stage: Stage;

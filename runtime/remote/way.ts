@@ -1,8 +1,11 @@
-/** The interface between a stand-in (stand-in.ts) and the connection to the node of its actor. Types only. */
+/** The data and messages of a stand-in (stand-in.ts), and its interface to the connection to the node of its actor. Types only. */
 import type { Field } from '#native/lanes/fields.ts';
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Result } from '#proto/result.ts';
-import type { Address, DeliveryOutcome, ReplyTo } from '../actor.ts';
+import type { Actor, Address, Delivered, DeliveryOutcome, ReplyTo } from '../actor.ts';
+import type { Mailbox } from '../mailbox/mailbox.ts';
+import type { SmallMap } from '../mailbox/small-map.ts';
+import type { PassingOn } from './passing-on.ts';
 import type { Stage } from './stage.ts';
 import type { Item } from './wire.ts';
 
@@ -38,8 +41,11 @@ export type Way = {
   refuse(fault: RangeError): void;
 };
 
+/** `isNext` is set if no other message to the same receiver comes first (backlogs.ts). */
+type Turn = { readonly isNext?: true };
+
 /** Tells that arrived as raw records (records.ts). */
-export type Relayed = {
+export type Relayed = Turn & {
   readonly kind: '\0records';
   readonly item: Item;
   readonly to: number;
@@ -53,7 +59,7 @@ export type Arrived = { readonly item: Item; readonly hasWaited?: true };
 
 export type Own =
   | { readonly kind: '\0last' }
-  | ({ readonly kind: '\0say'; readonly to: number } & Arrived)
+  | ({ readonly kind: '\0say'; readonly to: number } & Arrived & Turn)
   | Relayed
   | {
       readonly kind: '\0answered';
@@ -74,3 +80,22 @@ export type Own =
       readonly actor: number;
       readonly terminated: { readonly reason?: EndReason };
     };
+
+/** The data of one incarnation of a stand-in. */
+export type Life = {
+  /** The stand-in's local actor index. */
+  readonly me: number;
+  readonly way: Way;
+  mailbox: Mailbox | undefined;
+  /** The open requests by number. `kind` is the message's index in the declaration. */
+  readonly questions: SmallMap<
+    number,
+    { readonly replyTo: ReplyTo<object>; readonly kind: number }
+  >;
+  readonly deliveries: Map<string, Delivered>;
+  /** The deliveries from the remote actor, by receiver. */
+  readonly said: Map<number, PassingOn>;
+  /** The numbers of the peer's questions that wait in a backlog and have not been cancelled. */
+  readonly postponed: Set<number>;
+};
+export type Fx = Parameters<Actor['core']['step']>[2];

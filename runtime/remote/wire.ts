@@ -42,6 +42,15 @@ export type Item = {
   readonly trace: Trace | undefined;
   readonly body: Uint8Array;
 };
+
+export const NONE = new Uint8Array();
+/** The fields are assigned one by one, because an object spread would cost more than all other work on an item. */
+export const plainItem = (
+  what: Item['what'],
+  from: number,
+  { to = 0, kind = 0, n = 0, leftMs = 0, trace, body = NONE }: Partial<Item> = {},
+): Item => ({ what, to, from, kind, n, leftMs, trace, body });
+
 export const ITEMS_MAX = 4096;
 /** A node that receives a larger frame closes the connection. */
 export const FRAME_BYTES_MAX = 33 << 20;

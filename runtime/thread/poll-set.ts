@@ -13,8 +13,10 @@ const POLLED_MAX = 32;
 const PASSES = 8;
 
 /** Whether the actor needs passes although its lanes are empty. */
-const hasOwnWork = ({ local, held, deliveries, asking, ending }: Mailbox): boolean =>
-  local.length + held.length + deliveries.pending + asking.waiting > 0 || ending !== undefined;
+const hasOwnWork = ({ local, held, deliveries, asking, ending, backlogs }: Mailbox): boolean =>
+  local.length + held.length + deliveries.pending + asking.waiting > 0 ||
+  ending !== undefined ||
+  backlogs?.isEmpty === false;
 
 const bellOf = (lane: Lane, receiver: Mailbox): number => (lane.index + receiver.index) % BELLS;
 

@@ -12,7 +12,7 @@ export const isReady = (mailbox: Mailbox): boolean => {
   }
   if (mailbox.suspended) return false;
   if (mailbox.asking.waiting > 0 && mailbox.asking.wants()) return true;
-  if (mailbox.local.length > 0) return true;
+  if (mailbox.local.length > 0 || mailbox.backlogs?.wants()) return true;
   for (const lane of mailbox.polled) if (!lane.empty()) return true;
   return false;
 };

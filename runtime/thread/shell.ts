@@ -303,6 +303,7 @@ export class Shell {
     }
     if (mailbox.suspended) return 0;
     if (mailbox.asking.waiting > 0) mailbox.asking.pump();
+    mailbox.backlogs?.pump();
     const { polled: inputs, account } = mailbox;
     const first = mailbox.nextInput;
     let n = this.drainLocal(mailbox);

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { until } from '#test/kit/actors/system.ts';
 import { numbersOf } from '../scripts.ts';
-import type { Any } from './session.ts';
+import type { Any, Script } from './session.ts';
 import { pathOf, run, seen, startSessions, to } from './sessions.ts';
 
 const here = to('home');
@@ -146,4 +146,54 @@ test('tells that wait for a busy thread to learn of a child arrive although thei
   await until(async () => (await home.inside.inspect('away')).own >= 2);
   await Promise.all([away.stop(), blocked]);
   expect(await seen(home, here, 2)).toEqual(['meet 1', 'note 2']);
+});
+
+test('a full mailbox holds up neither the messages of a program and its children to others, nor the news of ends', async () => {
+  const {
+    nodes: { home, away },
+    start,
+    startFar,
+  } = await startSessions();
+  const mailbox = { depth: 16 };
+  const [slow, quick] = [await startFar('slow', { mailbox }), await startFar('quick')];
+  const [near, brief] = [await start('home', 'near'), await start('home', 'brief')];
+  const watch: Script = ({ fx, peers }) => fx.watch(peers[0], { kind: 'ended' });
+  await run(home, here, watch, quick);
+  await run(home, to('away'), watch, brief);
+  await away.inside.suspend('slow');
+  await run(
+    home,
+    near,
+    ({ fx, peers }) => {
+      for (let n = 0; n < 100; n++) fx.tell(peers[0], { kind: 'note', n });
+    },
+    slow,
+  );
+  for (let n = 0; n < 100; n++) await home.tell(slow, { kind: 'meet', n, peers: [] });
+  await run(
+    home,
+    near,
+    ({ fx, peers }) => {
+      const code = '({ state }) => state.seen.push("cancelled")';
+      fx.ask(peers[0], { kind: 'run', n: 0, code, peers: [] }, { kind: 'answer' }, 600_000, 'key');
+    },
+    slow,
+  );
+  await until(async () => (await away.inside.inspect('nodes.home')).own > 80);
+  expect(await pathOf(home, quick)).toBe('quick');
+  await run(home, near, ({ fx }) => fx.giveUp('key'));
+  await Promise.all([away.stop(to('quick')), home.stop(brief)]);
+  for (const watcher of [here, to('away')])
+    expect(await seen(home, watcher, 1)).toEqual(['ended shutdown for good']);
+  await away.inside.resume('slow');
+  const all = Object.groupBy(await seen(home, slow, 200), (text) => text.slice(0, 4));
+  const numbered = (kind: string) => Array.from({ length: 100 }, (_, n) => `${kind} ${n}`);
+  expect(all).toEqual({ note: numbered('note'), meet: numbered('meet') });
+  // What still waits at the next connection is counted. That is all but the 16 tells in the mailbox.
+  await away.inside.suspend('slow');
+  for (let n = 0; n < 50; n++) await home.tell(slow, { kind: 'note', n });
+  await until(async () => (await away.inside.inspect('nodes.home')).own === 33);
+  await home.kill('nodes.away');
+  await until(async () => (await pathOf(home, to('away'))) === 'away');
+  expect(away.deadLetters().byReason['actor-stopped']).toBe(34);
 });

@@ -4,8 +4,7 @@ import type { Declaration } from '#native/lanes/fields.ts';
 import { list, optional, str, struct, u32 } from '#runtime/actor.ts';
 import { Line } from '#runtime/remote/line.ts';
 import type { Stage } from '#runtime/remote/stage.ts';
-import { plainItem } from '#runtime/remote/stand-in.ts';
-import { costOf, type Item } from '#runtime/remote/wire.ts';
+import { costOf, type Item, plainItem } from '#runtime/remote/wire.ts';
 
 const MIB = 1 << 20;
 type Own = { readonly message: { readonly item: Item; readonly to: number } };

@@ -11,7 +11,6 @@ import {
   struct,
   u32,
 } from '#runtime/actor.ts';
-import { plainItem } from '#runtime/remote/stand-in.ts';
 import {
   fieldsFrom,
   fingerprintOf,
@@ -20,6 +19,7 @@ import {
   jsonOf,
   layoutsOf,
   misfit,
+  plainItem,
 } from '#runtime/remote/wire.ts';
 import { random } from '#test/kit/simulator/random.ts';
 
