@@ -1,3 +1,4 @@
+/** The half of a stand-in (stand-in.ts) that passes the messages of its remote actor on to local receivers. */
 import type { Field } from '#native/lanes/fields.ts';
 import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
