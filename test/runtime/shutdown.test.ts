@@ -21,6 +21,7 @@ const shutDownBusy = async (flowsMs: number, actors: readonly Busy[]) => {
   const population = {
     ...{ members, residents: () => members, thread: () => thread },
     ...{ isGone: () => false, register: { leave: () => {} }, end: () => 0 },
+    census: { proxies: () => [] },
   } as unknown as Population;
   const ended = async ({ place }: Member) => {
     const { stepMs, drainMs } = actors[place.index]!;
@@ -80,9 +81,31 @@ test('an actor that hangs leaves time for earlier ones, also if it has reused th
   const population = {
     ...{ members, residents: () => members, thread: () => ({ ...thread, control: { close } }) },
     ...{ isGone: () => false, register: { leave: () => {} }, end: () => 0 },
+    census: { proxies: () => [] },
   } as unknown as Population;
   const on = { report: () => {}, ended: async () => {}, told: () => undefined };
   const report = shutDown(population, performance.now(), { phases: [], stopMs: STOP_MS }, on);
   await vi.advanceTimersByTimeAsync(STOP_MS);
   expect(await report).toMatchObject({ order: ['hangs', 'older'], late: ['hangs'] });
 });
+
+test.each([
+  [200, 200],
+  [60_000, 500],
+])(
+  'tells that take %i ms to leave for another node’s child are awaited for %i',
+  async (takesMs, awaitedMs) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const population = {
+      members: [],
+      census: { proxies: () => [{}] },
+      end: () => 0,
+    } as unknown as Population;
+    const told = () => new Promise<void>((done) => setTimeout(done, takesMs));
+    const on = { report: () => {}, ended: async () => {}, told };
+    const stopping = shutDown(population, performance.now(), { phases: [], stopMs: STOP_MS }, on);
+    await vi.advanceTimersByTimeAsync(30_000);
+    expect((await stopping).elapsedMs).toBeCloseTo(awaitedMs, -2);
+  },
+);
