@@ -98,6 +98,9 @@ test('four processes begin only with a quorum of one configuration, refuse anoth
     const answers = await Promise.all(asked);
     return VALIDATORS.filter((_, k) => answers[k]);
   };
+  /** A validator that has just started can follow the chain before its API says that it is ready. */
+  const becomeReady = (names: readonly ValidatorName[]) =>
+    expect.poll(ready, { timeout: PATIENCE_MS }).toEqual(names);
 
   // Two of the right configuration are no quorum, the one of another does not make it one.
   await leaveAnomaly(at, 'v1', anomaly());
@@ -120,7 +123,7 @@ test('four processes begin only with a quorum of one configuration, refuse anoth
   await heights(['v1', 'v3', 'v4'], 1);
   expect((await replicaStatus(at, 'v4'))?.genesis).toContain('agreed');
   expect(await replicaStatus(at, 'v2')).toMatchObject({ height: 0 });
-  expect(await ready()).toEqual(['v1', 'v3', 'v4']);
+  await becomeReady(['v1', 'v3', 'v4']);
 
   // What the anomaly caused is one trace of all processes, and each vote knows whose it is.
   const votes = await until(async () => {
@@ -158,7 +161,7 @@ test('four processes begin only with a quorum of one configuration, refuse anoth
   await until(isObserver, PATIENCE_MS);
   await heights(VALIDATORS, before + 1);
   expect(await statusText(at, 'v3')).toContain('not voting\n  validator  observer: ');
-  expect(await ready()).toEqual([...VALIDATORS]);
+  await becomeReady(VALIDATORS);
 
   // A validator that has begun does not begin anew with another configuration.
   await end('v2', 'SIGTERM');
