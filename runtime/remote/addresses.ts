@@ -3,6 +3,7 @@
  * was started at run time leaves its node as a reference (references.ts), and becomes a path again when it comes back.
  */
 import type { Field } from '#native/lanes/fields.ts';
+import { newLru, peek, touch } from '#proto/lru.ts';
 import type { Address } from '../actor.ts';
 import { type ActorPlace, isAtOrBelow, parentOf } from '../system/directory.ts';
 import { branchOf, type Reference, referenceIn, wireFormOf, withBranches } from './references.ts';
@@ -29,7 +30,7 @@ export class Addresses {
   private readonly me: string;
   /** The children of this node, by the name and branch of each address that leads to them. */
   private readonly running = new Map<string, Reference>();
-  private readonly ended = new Map<string, Reference>();
+  private readonly ended = newLru<string, Reference>();
 
   constructor(me: string) {
     this.me = me;
@@ -50,7 +51,7 @@ export class Addresses {
   exported(layout: Field<unknown>, fields: object): object {
     return withBranches(layout, fields, ({ name, branch }) => {
       const key = `${name} ${branch}`;
-      const own = this.running.get(key) ?? this.ended.get(key);
+      const own = this.running.get(key) ?? peek(this.ended, key);
       if (own !== undefined) return wireFormOf(own);
       const other = referenceIn(branch);
       if (other === undefined) return branch;
@@ -84,8 +85,6 @@ export class Addresses {
   private bury(key: string, reference: Reference): void {
     const { running, ended } = this;
     if (running.get(key)?.startId === reference.startId) running.delete(key);
-    ended.delete(key);
-    ended.set(key, reference);
-    if (ended.size > ENDED_MAX) ended.delete(ended.keys().next().value!);
+    touch(ended, key, reference, ENDED_MAX);
   }
 }

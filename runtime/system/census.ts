@@ -4,6 +4,7 @@
  */
 import { unixMs } from '#native/clock.ts';
 import { mappedMemory } from '#native/lanes/mapped-memory.ts';
+import { hex } from '#proto/bytes.ts';
 import { metricsBytes } from '../metrics/metrics.ts';
 import type { StartFailure } from '../outcomes.ts';
 import { SPEAKING } from '../remote/spread.ts';
@@ -156,7 +157,7 @@ export class Census {
     if (entries.length > left) throw new Refusal('too-many', this.crowdText(STARTED_MAX - left));
     const before = this.members;
     try {
-      const startId = Buffer.from(crypto.getRandomValues(new Uint8Array(6))).toString('hex');
+      const startId = hex(crypto.getRandomValues(new Uint8Array(6)));
       for (const entry of entries) this.settle(entry, origin, startId);
     } catch (error) {
       const settled = this.members.slice(before.length);

@@ -7,7 +7,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { programPath } from '../remote/spread.ts';
 import { PROXIES_MAX } from '../spec.ts';
 import { GUESTS_MAX } from './census.ts';
-import type { Member } from './member.ts';
+import { loadedDeclaration, type Member } from './member.ts';
 import type { Population } from './population.ts';
 import type { GuestControl, Proxied } from './thread.ts';
 import { Vacancies } from './vacancies.ts';
@@ -75,7 +75,7 @@ export const guestControl = (places: () => GuestPlaces): GuestControl => ({
   dismissGuest: (place) => places().dismiss(place),
   declarationOf: async (actor) => {
     const { census, protocols } = places().population;
-    return census.member(actor).address === undefined ? undefined : protocols.get(actor);
+    return loadedDeclaration(census.member(actor), protocols);
   },
   eventsRead: async (thread) => {
     const threads = places().population.threads();

@@ -1,5 +1,6 @@
 /** One actor of the system, and the description of it that its thread receives. */
 import { rmdirSync } from 'node:fs';
+import type { Declaration } from '#native/lanes/fields.ts';
 import { type ActorSpec, ATTEMPTS_DEFAULT, STASH_DEFAULT } from '../spec.ts';
 import { folderAt } from '../topology/view.ts';
 import { type ActorPlace, isAtOrBelow, parentOf } from './directory.ts';
@@ -24,6 +25,12 @@ export type Member = {
 /** Events and answers use different ports, so the report of an actor's end can arrive after it has been closed and started again. */
 export const isOutdated = (member: Member, start: number | undefined): boolean =>
   start !== undefined && start !== member.starts;
+
+/** Undefined until the actor's module has been loaded, because its place may still have the protocol of an earlier actor. */
+export const loadedDeclaration = (
+  { place, address }: Member,
+  protocols: ReadonlyMap<number, Declaration>,
+): Declaration | undefined => (address === undefined ? undefined : protocols.get(place.index));
 
 /** The path of the child with which these actors were started at run time. */
 export const lineOf = ([first]: readonly Member[]): string => first?.place.origin ?? '';

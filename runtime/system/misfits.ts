@@ -4,7 +4,7 @@
  * differently, or use an address only to watch and stop a child.
  */
 import { type Found, indicesOf, resolve, standing } from './directory.ts';
-import type { Member } from './member.ts';
+import { loadedDeclaration, type Member } from './member.ts';
 import type { Population } from './population.ts';
 import { shapesOf } from './sendings.ts';
 import type { Wanted } from './thread.ts';
@@ -55,16 +55,16 @@ export class Misfits {
     this.doubt(name, text);
   }
 
-  /** An actor whose module has not been loaded yet may know any message. Its place may still have the protocol of an earlier actor. */
-  mayKnow({ place, address }: Member, kinds: readonly string[]): boolean {
-    const declaration = this.population.protocols.get(place.index);
-    if (address === undefined || declaration === undefined) return true;
+  /** An actor whose module has not been loaded yet may know any message. */
+  mayKnow(member: Member, kinds: readonly string[]): boolean {
+    const declaration = loadedDeclaration(member, this.population.protocols);
+    if (declaration === undefined) return true;
     return kinds.some((kind) => kind in declaration);
   }
 
   private checkLayout(path: string, { name, kinds, shapes }: Wanted, member: Member): void {
-    const declaration = this.population.protocols.get(member.place.index);
-    if (shapes === undefined || member.address === undefined || declaration === undefined) return;
+    const declaration = loadedDeclaration(member, this.population.protocols);
+    if (shapes === undefined || declaration === undefined) return;
     const [own, ownShapes] = [Object.keys(declaration), shapesOf(declaration)];
     const differs = (kind: string, k: number): boolean =>
       own.includes(kind) && (own[k] !== kind || ownShapes[k] !== shapes[k]);
