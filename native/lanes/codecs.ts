@@ -98,8 +98,12 @@ const readBytes = (lane: Lane, at: number, n: number): Uint8Array => {
   return out;
 };
 
-const writeBytes = (where: string, lane: Lane, value: Uint8Array, at: number, n: number): void => {
+const checkBytes = (where: string, value: Uint8Array, n: number): void => {
   if (value.length !== n) fail(where, `expected ${n} bytes, got ${value.length}`);
+};
+
+const writeBytes = (where: string, lane: Lane, value: Uint8Array, at: number, n: number): void => {
+  checkBytes(where, value, n);
   const { u8 } = lane;
   if (n > 64) u8.set(value, at);
   else for (let k = 0; k < n; k++) u8[at + k] = value[k]!;
@@ -111,6 +115,8 @@ const writeBytes = (where: string, lane: Lane, value: Uint8Array, at: number, n:
 const blobRoom = (where: string, lane: Lane, value: Uint8Array): number => {
   const { length } = value;
   if (length <= BLOB_INLINE_BYTES) return (length + 7) & ~7;
+  if (length > BLOB_INLINE_BYTES && !ArrayBuffer.isView(value))
+    fail(where, `expected a Uint8Array, got ${typeof value}`);
   if (length > BLOB_BYTES_MAX) fail(where, `blob of ${length} bytes, limit ${BLOB_BYTES_MAX}`);
   const most = lane.slabs === undefined ? 0 : lane.slabs.ordinary * lane.slabs.bytes;
   if (length > most) fail(where, `blob of ${length} bytes, slabs hold ${most}`);
@@ -235,6 +241,7 @@ export const codecs = {
   sharedSize,
   readBlob,
   readShared,
+  checkBytes,
   checkU32,
   checkOne,
   tooLarge,

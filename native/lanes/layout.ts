@@ -23,6 +23,12 @@ import { DELIVERY, type Envelope, HEADER_WORDS, OFFSET_MASK, QUESTION, REPLY } f
 
 type Message = { readonly kind: string };
 
+/** Returns what a snapshot holds in place of a mutable value. */
+export type Copier = {
+  bytes(value: Uint8Array): Uint8Array;
+  nested(value: unknown, encoded: Uint8Array): unknown;
+};
+
 export type Protocol = {
   readonly kinds: readonly string[];
   readonly kindOf: ReadonlyMap<string, number>;
@@ -40,6 +46,11 @@ export type Protocol = {
     e: Envelope,
     to: Omit<ReplyTo<unknown>, 'from'>,
   ) => boolean;
+  /**
+   * Checks a message as `send` does, and returns a copy that is good only for sending it later. With `answers`, the number of a
+   * question's kind, it does the same for `sendReply`. The copier is called only after all checks.
+   */
+  readonly snapshot: <M extends object>(lane: Lane, message: M, c: Copier, answers?: number) => M;
   /** Reads the message whose body starts at word `body`. */
   readonly receive: (lane: Lane, body: number, kind: number) => Message;
   readonly receiveReply: (lane: Lane, body: number, kind: number) => object;
@@ -62,6 +73,7 @@ export type Memory = Pick<Lane, 'i32' | 'f64' | 'i64' | 'u8' | 'u16' | 'text'>;
 type Plan = {
   readonly write: string;
   readonly read: (head: string) => string;
+  readonly snapshot: (head: string) => string;
   /** Words of the fixed part. */
   readonly words: number;
   /** Code that computes the length of a record in words; undefined if the record may refer to slabs. */
@@ -87,6 +99,9 @@ class Writer {
   readonly bound: string[] = [];
   readonly setup: string[] = [];
   readonly read = new Map<string, string>();
+  /** The checks that are part of `write`, and the code for a snapshot's fields unless they are taken as they are. */
+  readonly checks: string[] = [];
+  readonly copies = new Map<string, string>();
   /** The offset of each `oneOf` byte, and how many values it can have. */
   readonly choices: { readonly at: number; readonly count: number }[] = [];
   at = 0;
@@ -105,10 +120,14 @@ const fixedFields = (w: Writer, fields: Fields, names: readonly string[]): void 
     const array = fields[n]!.code === 'f64' ? 'f' : 'g';
     w.write.push(`${array}[q+${w.at / 8}]=m.${n};`);
     w.read.set(n, `${array}[q+${w.at / 8}]`);
+    w.checks.push(`const N$${n}=${array === 'f' ? `+m.${n}` : `BigInt.asIntN(64,m.${n})`};`);
+    w.copies.set(n, `N$${n}`);
     w.at += 8;
   }
   for (const n of of('u32')) {
-    w.write.push(`i[o+${w.at / 4}]=H.checkU32(${w.where(n)},m.${n});`);
+    const checked = `H.checkU32(${w.where(n)},m.${n});`;
+    w.write.push(`i[o+${w.at / 4}]=${checked}`);
+    w.checks.push(checked);
     w.read.set(n, `i[o+${w.at / 4}]>>>0`);
     w.at += 4;
   }
@@ -120,6 +139,8 @@ const byteFields = (w: Writer, fields: Fields, names: readonly string[]): void =
     const { size } = fields[n]!;
     w.write.push(`H.writeBytes(${w.where(n)},l,m.${n},b+${w.at},${size});`);
     w.read.set(n, `H.readBytes(l,b+${w.at},${size})`);
+    w.checks.push(`H.checkBytes(${w.where(n)},m.${n},${size});`);
+    w.copies.set(n, `C.bytes(m.${n})`);
     w.at += size;
   }
   for (const n of of('bool')) {
@@ -130,7 +151,9 @@ const byteFields = (w: Writer, fields: Fields, names: readonly string[]): void =
   for (const n of of('oneOf')) {
     const words = (fields[n]!.values ?? []).map((v) => JSON.stringify(v));
     const choice = words.map((v, k) => `m.${n}===${v}?${k}:`).join('');
-    w.write.push(`u[b+${w.at}]=H.checkOne(${w.where(n)},${choice}-1,m.${n});`);
+    const checked = `H.checkOne(${w.where(n)},${choice}-1,m.${n});`;
+    w.write.push(`u[b+${w.at}]=${checked}`);
+    w.checks.push(checked);
     w.read.set(n, `[${words.join(',')}][u[b+${w.at}]]`);
     w.choices.push({ at: w.at, count: words.length });
     w.at += 1;
@@ -159,7 +182,8 @@ const largeFields = (w: Writer, fields: Fields, names: readonly string[], heads:
       const item = `F[${w.items.push(fields[n]) - 1}]`;
       w.before.push(`const ${given}=H.encodeNested(${w.where(n)},${item},${fieldCode('m', n)});`);
       value = `H.decodeNested(${item},${value})`;
-    }
+      w.copies.set(n, `C.nested(${fieldCode('m', n)},${given})`);
+    } else w.copies.set(n, `C.bytes(${given})`);
     w.bound.push(`+H.${room}(${w.where(n)},l,${given})`);
     w.write.push(
       `p=H.${put}(l,${given},p,${head});if(p<0){l.slabsWanted=l.slabs.abort();l.starved=true;return false}`,
@@ -230,10 +254,11 @@ const plan = (kind: string, fields: Fields, items: unknown[], tag: string, ask: 
   if (texts.length > 0) textFields(w, fields, texts, heads);
   const words = varies ? `(${fixed + 7}${w.bound.join('')}>>3<<1)` : `${fixed >> 2}`;
   const used = varies ? '((p-b+7)>>3<<1)' : `${fixed >> 2}`;
-  const write =
+  const sizing =
     `${w.before.join('')}const n=${HEADER_WORDS}+${words};` +
-    `if(n>l.quarter)H.tooLarge(${JSON.stringify(kind)},n,l);` +
-    `const r=l.reserve(n,e.room);if(r<0)return false;` +
+    `if(n>l.quarter)H.tooLarge(${JSON.stringify(kind)},n,l);`;
+  const write =
+    `${sizing}const r=l.reserve(n,e.room);if(r<0)return false;` +
     `const a=r&${OFFSET_MASK},o=a+${HEADER_WORDS};${withViews(w.write.join(''))}` +
     `${large.length > 0 ? 'if(l.slabs!==undefined)l.slabs.commit();' : ''}` +
     `l.commit(a,${HEADER_WORDS}+${used},${tag},${ask},e);return true;`;
@@ -242,7 +267,11 @@ const plan = (kind: string, fields: Fields, items: unknown[], tag: string, ask: 
   const body = names.map((n) => `${n}:V$${n}`).join(',');
   const read = (head: string): string =>
     withViews(`${w.setup.join('')}${values}return{${head}${body}};`);
-  return { write, read, words: fixed >> 2, size: sizeOf(w, fixed, heads, large.length === 0) };
+  const copies = names.map((n) => `${n}:${w.copies.get(n) ?? `m.${n}`}`).join(',');
+  const snapshot = (head: string): string =>
+    `${sizing}${w.checks.join('')}return{${head}${copies}};`;
+  const size = sizeOf(w, fixed, heads, large.length === 0);
+  return { write, read, snapshot, words: fixed >> 2, size };
 };
 
 const sizeOf = (w: Writer, fixed: number, heads: Heads, isPlain: boolean): string | undefined => {
@@ -264,6 +293,7 @@ const generate = (declaration: Declaration): Protocol => {
   const items: unknown[] = [];
   const cases = { number: '', send: '', receive: '', reply: '', receiveReply: '', measure: '' };
   const isPlain: boolean[] = [];
+  let snapshots = '';
   let answerWords = 0;
   kinds.forEach((kind, k) => {
     const declared = declaration[kind]!;
@@ -276,6 +306,7 @@ const generate = (declaration: Declaration): Protocol => {
     cases.number += `case ${id}:k=${k};break;`;
     cases.send += `case ${k}:{${body.write}}`;
     cases.receive += `case ${k}:{${body.read(`kind:${id},${from}`)}}`;
+    snapshots += `case ${id}:{${body.snapshot(`kind:${id},`)}}`;
     isPlain.push(!asks && !delivers && body.size !== undefined);
     if (isPlain[k]) cases.measure += `case ${k}:{${withViews(`return ${body.size};`)}}`;
     if (!asks) return;
@@ -288,6 +319,7 @@ const generate = (declaration: Declaration): Protocol => {
     );
     answerWords = Math.max(answerWords, HEADER_WORDS + answer.words);
     cases.reply += `case ${k}:{${answer.write}}`;
+    snapshots += `case ${k}:{${answer.snapshot('')}}`;
     cases.receiveReply += `case ${k}:{${answer.read('')}}`;
   });
   const make = (signature: string, head: string, on: string, body: string, named = on) =>
@@ -300,12 +332,17 @@ const generate = (declaration: Declaration): Protocol => {
   // With a switch over `m.kind` itself, V8 would read the fields of one kind as if the message might be of any other.
   const numbering = `const c=m.kind;let k=-1;switch(c){${cases.number}}`;
   const masking = `o&=${OFFSET_MASK};`;
+  let snapshot: Protocol['snapshot'] | undefined; // Most protocols never need it.
   return {
     kinds,
     kindOf: new Map(kinds.map((kind, k) => [kind, k])),
     answerWords,
     send: make('l,m,e,ask', numbering, 'k', cases.send, 'c'),
     sendReply: make('l,m,e,t', '', 't.kind', cases.reply),
+    snapshot: (lane, message, copier, answers) => {
+      snapshot ??= make('l,m,C,k', '', '(k??m.kind)', snapshots) as Protocol['snapshot'];
+      return snapshot(lane, message, copier, answers);
+    },
     receive: make('l,o,k', masking, 'k', cases.receive),
     receiveReply: make('l,o,k', masking, 'k', cases.receiveReply),
     isPlain,

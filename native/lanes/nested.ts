@@ -254,6 +254,14 @@ const codecOf = (field: Field<unknown>): Codec => {
 
 const cached = oncePer(codecOf);
 
+/** Stands for a nested value that has been encoded already. */
+export class Encoded {
+  readonly bytes: Uint8Array;
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+  }
+}
+
 /** A buffer pool for small values, and the number of its bytes in use. */
 let shared = new DataView(new ArrayBuffer(0));
 let sharedBytes = new Uint8Array(shared.buffer);
@@ -271,6 +279,7 @@ export const encodeNested = (
   value: unknown,
   brief = false,
 ): Uint8Array => {
+  if (value instanceof Encoded) return value.bytes;
   const codec = cached(field);
   try {
     const size = codec.size(value as never);

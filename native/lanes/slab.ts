@@ -195,8 +195,8 @@ export class SlabPool {
    * when no slab is free.
    */
   share(bytes: Uint8Array, receiver: number): number {
-    const known = this.cachedArrays.indexOf(bytes);
-    if (known >= 0) {
+    const known = this.cachedArrays.lastIndexOf(bytes);
+    if (known >= 0 && this.holds(this.cachedSlabs[known]!, bytes)) {
       const index = this.cachedSlabs[known]!;
       Atomics.add(this.table.refs, index, 1);
       this.hold(index, 1);
@@ -215,6 +215,13 @@ export class SlabPool {
     return index;
   }
 
+  /** False if the sender has changed the array since it was written into this slab. */
+  private holds(index: number, bytes: Uint8Array): boolean {
+    const start = index * this.bytes;
+    const written = this.memory.subarray(start, start + bytes.length);
+    return bytes instanceof Uint8Array && Buffer.compare(written, bytes) === 0;
+  }
+
   /** The message could not be written, so its slabs are given back. Returns how many it needs at least. */
   abort(): number {
     const wanted = this.writing.length + 1;
@@ -231,7 +238,7 @@ export class SlabPool {
     this.unsettled = true;
   }
 
-  /** Called after a step: from now on the sender may change its arrays. */
+  /** Called after a step, to forget the arrays that it has written. */
   endStep(): void {
     if (this.cachedSlabs.length === 0) return;
     while (this.cachedSlabs.length > 0) this.ending.push(this.cachedSlabs.pop()!);

@@ -18,6 +18,7 @@ import type { Message } from './message.ts';
 import type { Ticket } from './own-messages.ts';
 import type { Route } from './routes.ts';
 import { SmallMap } from './small-map.ts';
+import type { Snapshots } from './snapshots.ts';
 import { WaitingQuestions } from './waiting-questions.ts';
 
 const ASK_DEADLINE_MS = 1000;
@@ -34,6 +35,7 @@ type Failing = Pick<Asked, 'resume' | 'key'> & Partial<Pick<OpenAsk, 'allowance'
 
 type Asker = ActorContext & {
   readonly held: HeldMessages;
+  readonly snapshots: Snapshots;
   readonly relieved: boolean;
   readonly inputs: Lane[];
 };
@@ -48,7 +50,7 @@ export class Asking {
   declare private readonly host: Host;
   declare private readonly asks: Asks;
   declare private readonly last: LastAnswers;
-  private readonly queue = new WaitingQuestions();
+  private readonly queue = new WaitingQuestions((one) => this.mailbox.snapshots.release(one));
   /** Numbers of the open questions that were asked with a key. */
   private readonly keyed = new SmallMap<string, number[]>();
   /** Results of keyed questions that wait in the actor's own queue. To the core, these questions are still open. */
@@ -256,9 +258,10 @@ export class Asking {
     };
     const ask = this.queue.includes(route.target) ? -1 : this.asks.add(entry);
     if (ask < 0) {
-      const waits = this.queue.add({ entry, message: host.pool.detached(message) });
-      if (!waits) this.failed(entry, 'mailbox-full');
-      return;
+      const copy = mailbox.snapshots.take(lane, protocol, message);
+      if (this.queue.add({ ...copy, entry, message: host.pool.detached(copy.message) })) return;
+      mailbox.snapshots.release(copy);
+      return this.failed(entry, 'mailbox-full');
     }
     this.remember(entry, ask);
     mailbox.out.deadline = dueMs;

@@ -16,6 +16,7 @@ export type Declined = (typeof FAILURES)[number];
 /** Returns a copy of the protocol that sends this failure in place of every answer. */
 export const declining = (protocol: Protocol, failure: Declined): Protocol => ({
   ...protocol,
+  snapshot: (_, answer) => answer,
   sendReply: (lane, _, envelope, { ask, incarnation }) => {
     const at = lane.reserve(HEADER_WORDS, envelope.room);
     if (at < 0) return false;

@@ -20,15 +20,15 @@ import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Message } from './message.ts';
 import type { Route } from './routes.ts';
+import type { Snapshot, Snapshots } from './snapshots.ts';
 
 /** Unconfirmed deliveries to one receiver. Further ones fail with `too-many`. */
 export const UNCONFIRMED_MAX = 1024;
 /** `gap` has 31 bits in the header of a record. */
 export const GAP_MAX = 0x7fffffff;
 
-type Item = {
+type Item = Snapshot<Message> & {
   readonly n: number;
-  readonly message: Message;
   readonly resume: Message;
   readonly trace: Trace;
 };
@@ -46,7 +46,7 @@ type Channel = {
   last: number;
 };
 
-type Sender = ActorContext & { readonly held: HeldMessages };
+type Sender = ActorContext & { readonly held: HeldMessages; readonly snapshots: Snapshots };
 
 export class Deliveries {
   private readonly mailbox: Sender;
@@ -72,14 +72,20 @@ export class Deliveries {
     }
     const channel = this.channelOf(route, route.confirmed);
     this.check(channel, name, n);
-    const isKnown = n <= channel.confirmed.upTo;
-    // A delivery rejected with `too-many` does not use up its number, so the core can retry it.
-    if (!isKnown && channel.items.length === UNCONFIRMED_MAX) {
-      return this.settle(resume, trace, err('too-many'));
+    if (n <= channel.confirmed.upTo) {
+      channel.last = n;
+      return this.settle(resume, trace, endOf(channel, n));
     }
+    // A delivery that is rejected, here or for its values, does not use up its number, so the core can retry it.
+    if (channel.items.length === UNCONFIRMED_MAX)
+      return this.settle(resume, trace, err('too-many'));
+    const { message: copy, copiedBytes } = this.mailbox.snapshots.take(
+      route.lane,
+      route.protocol,
+      message,
+    );
     channel.last = n;
-    if (isKnown) return this.settle(resume, trace, endOf(channel, n));
-    channel.items.push({ n, message: this.host.pool.detached(message), resume, trace });
+    channel.items.push({ n, message: this.host.pool.detached(copy), copiedBytes, resume, trace });
     this.pending++;
     this.send(channel);
   }
@@ -159,8 +165,9 @@ export class Deliveries {
     let done = 0;
     while (done < items.length && items[done]!.n <= upTo) done++;
     if (done === 0) return;
-    for (const { n, resume, trace } of items.splice(0, done)) {
-      this.settle(resume, trace, endOf(channel, n));
+    for (const item of items.splice(0, done)) {
+      this.mailbox.snapshots.release(item);
+      this.settle(item.resume, item.trace, endOf(channel, item.n));
     }
     channel.sent = Math.max(0, channel.sent - done);
     this.pending -= done;
@@ -190,7 +197,9 @@ export class Deliveries {
   private abandon(channel: Channel): void {
     const { route, items } = channel;
     this.pending -= items.length;
-    for (const { message, resume, trace } of items.splice(0)) {
+    for (const item of items.splice(0)) {
+      const { message, resume, trace } = item;
+      this.mailbox.snapshots.release(item);
       this.host.dead(this.mailbox, 'actor-stopped', `#${route.target}`, message.kind);
       this.settle(resume, trace, err('no-such-actor'));
     }

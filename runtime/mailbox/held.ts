@@ -12,6 +12,7 @@ import type { Trace } from './envelope.ts';
 import type { Host } from './host.ts';
 import type { Message } from './message.ts';
 import type { Route } from './routes.ts';
+import type { Snapshot, Snapshots } from './snapshots.ts';
 
 type Entry = {
   readonly lane: Lane;
@@ -20,9 +21,11 @@ type Entry = {
   readonly protocol: Protocol;
   readonly message: object;
   readonly ask: number;
-  readonly to?: ReplyTo<unknown>;
+  readonly to?: ReplyTo<unknown> | undefined;
 };
-type Held = Entry & { readonly deadline: number; readonly trace: Trace; readonly span1: number };
+type Sender = ActorContext & { readonly snapshots: Snapshots };
+type Held = Entry &
+  Snapshot<object> & { readonly deadline: number; readonly trace: Trace; readonly span1: number };
 
 const kindOf = (held: Entry): string =>
   held.to === undefined
@@ -38,24 +41,28 @@ export class HeldMessages {
   private items: Held[] = [];
   private waiters: (() => void)[] = [];
   private readonly next: (() => void)[] = [];
-  declare private readonly mailbox: ActorContext;
+  declare private readonly mailbox: Sender;
   declare private readonly host: Host;
   declare private readonly refused: (ask: number) => void;
 
   /** `refused` is called with the number of a question that is given up. */
-  constructor(mailbox: ActorContext, host: Host, refused: (ask: number) => void) {
+  constructor(mailbox: Sender, host: Host, refused: (ask: number) => void) {
     this.refused = refused;
     this.mailbox = mailbox;
     this.host = host;
   }
 
-  push(entry: Entry): void {
+  /** Throws for a message that does not fit its layout, as writing it would. */
+  push({ lane, route, protocol, message: given, ask, to }: Entry): void {
+    const { out, snapshots } = this.mailbox;
+    const { message, copiedBytes } = snapshots.take(lane, protocol, given, to);
     if (this.length === 0) this.sinceMs = performance.now();
-    const { out } = this.mailbox;
     const { deadline, span1 } = out;
-    this.items.push({ ...entry, deadline, trace: out.trace(), span1 });
+    const trace = out.trace();
+    const held = { lane, route, protocol, message, copiedBytes, ask, to, deadline, trace, span1 };
+    this.items.push(held);
     this.length++;
-    this.host.touch(entry.lane);
+    this.host.touch(lane);
   }
 
   /** Returns an empty list of the same actor, whose messages do not stop it (backlogs.ts). */
@@ -105,6 +112,7 @@ export class HeldMessages {
       out.deadline = held.deadline;
       out.span1 = held.span1;
       if (!this.send(held)) break;
+      this.mailbox.snapshots.release(held);
       sent++;
     }
     if (sent > 0) this.items.splice(0, sent);
@@ -137,7 +145,10 @@ export class HeldMessages {
     const given = this.items.filter((held) => !isKept(held));
     this.items = this.items.filter(isKept);
     this.length = this.items.length;
-    for (const held of given) this.refuse(held);
+    for (const held of given) {
+      this.mailbox.snapshots.release(held);
+      this.refuse(held);
+    }
     if (this.length === 0) this.end();
     return given.length;
   }

@@ -30,6 +30,8 @@ export type Host = {
   /** How many messages the flight recorder of each actor keeps. */
   readonly flightMessages: number;
   readonly evacuated: Evacuated;
+  /** The memory that copies of outgoing messages take on this thread, and its limit. */
+  readonly snapshots: { bytes: number; readonly bytesMax: number };
   /** Marks a lane or a confirmation as having writes that other threads cannot see yet. They are published with the next batch. */
   touch(what: Publishable): void;
   /**

@@ -17,6 +17,8 @@ export type Identity = ServiceUser & {
   /** The actor's part of the shared table of open questions. */
   readonly openAsks: Int32Array;
   readonly stashMax: number;
+  /** True for stand-ins and keepers, which pass messages on and never change them. */
+  readonly onlyForwards?: boolean;
   /** URL of the module whose default export is the actor, and its settings. */
   readonly module: string;
   readonly config: unknown;

@@ -40,6 +40,7 @@ import type { Receipts } from './receipts.ts';
 import type { Routes } from './routes.ts';
 import { Services } from './services.ts';
 import { Sink } from './sink.ts';
+import { Snapshots } from './snapshots.ts';
 import { Stash } from './stash.ts';
 import { Steps } from './steps.ts';
 import { Timers } from './timers.ts';
@@ -68,6 +69,7 @@ export class Mailbox implements ActorContext {
   declare readonly account: Account;
   declare readonly hand: Hand;
   declare readonly out: OutEnvelope;
+  declare readonly snapshots: Snapshots;
   declare readonly held: HeldMessages;
   declare readonly asking: Asking;
   declare readonly deliveries: Deliveries;
@@ -140,6 +142,7 @@ export class Mailbox implements ActorContext {
     this.flight = new FlightRecorder(actor, who.config, host.flightMessages);
     this.protocol = compile(actor.self.declaration);
     this.out = new OutEnvelope(who.incarnation, host.random, host.sight.carried);
+    this.snapshots = new Snapshots(this, host, who.onlyForwards !== true);
     this.held = new HeldMessages(this, host, (ask) => this.asking.refused(ask));
     this.inbox = new Inbox(this, host, this.protocol);
     this.asking = new Asking(this, host, who.openAsks);
@@ -286,6 +289,7 @@ export class Mailbox implements ActorContext {
 
   close(hasCrashed = false): void {
     this.closed = true;
+    this.snapshots.close();
     this.evacuation.close();
     this.flight.close();
     this.host.program.ended(this, hasCrashed);

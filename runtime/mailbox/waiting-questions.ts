@@ -5,12 +5,13 @@
  */
 import type { OpenAsk } from './asks.ts';
 import type { Message } from './message.ts';
+import type { Snapshot } from './snapshots.ts';
 import { bytesOf } from './stash.ts';
 
 /** Bound of the private memory for copies of slabs. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 
-export type WaitingQuestion = { readonly entry: OpenAsk; readonly message: Message };
+export type WaitingQuestion = Snapshot<Message> & { readonly entry: OpenAsk };
 
 type Link = WaitingQuestion & {
   readonly bytes: number;
@@ -26,6 +27,11 @@ export class WaitingQuestions {
   private readonly byReceiver = new Map<number, List>();
   /** A key has several questions if several members of a pool were asked. */
   private readonly byKey = new Map<string, readonly Link[]>();
+  private readonly removed: (question: WaitingQuestion) => void;
+
+  constructor(removed: (question: WaitingQuestion) => void) {
+    this.removed = removed;
+  }
 
   /** True if questions are queued for this receiver, in which case new ones must queue behind them. */
   includes(receiver: number): boolean {
@@ -33,7 +39,7 @@ export class WaitingQuestions {
   }
 
   /** Returns false when too many wait already. */
-  add({ entry, message }: WaitingQuestion): boolean {
+  add({ entry, message, copiedBytes }: WaitingQuestion): boolean {
     const { route, key } = entry;
     const list = this.byReceiver.get(route.target) ?? {
       first: undefined,
@@ -42,7 +48,7 @@ export class WaitingQuestions {
     };
     const bytes = bytesOf(message);
     if (list.length >= route.lane!.depthMax || this.bytes + bytes > WAITING_BYTES_MAX) return false;
-    const link: Link = { entry, message, bytes, previous: list.last, next: undefined };
+    const link: Link = { entry, message, copiedBytes, bytes, previous: list.last, next: undefined };
     if (list.last === undefined) list.first = link;
     else list.last.next = link;
     list.last = link;
@@ -104,6 +110,7 @@ export class WaitingQuestions {
     if (--list.length === 0) this.byReceiver.delete(route.target);
     this.bytes -= bytes;
     this.length--;
+    this.removed(link);
     if (key === undefined) return;
     const others = this.byKey.get(key)!.filter((other) => other !== link);
     if (others.length === 0) this.byKey.delete(key);

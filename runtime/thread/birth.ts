@@ -123,6 +123,7 @@ export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {
   for (const link of received) attachInput(place, ends, link);
   const who: Identity = {
     ...{ index, path, metrics, hand, stashMax, module, config, ...ends },
+    onlyForwards: at !== undefined || resident.keeps !== undefined,
     directory: wiring.directory!,
     incarnation: machine.register.incarnation(index),
     openAsks: openAsksOf(setup.openAsks, index),

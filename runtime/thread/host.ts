@@ -10,7 +10,7 @@ import { type Crash, TELLS_UNHANDLED } from '../events.ts';
 import { type Dump, dumpOf } from '../flight/report.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import { isOpen, openAsksOf } from '../mailbox/asks.ts';
-import { backlogBytesMax } from '../mailbox/backlog-limit.ts';
+import { backlogBytesMax, snapshotBytesMax } from '../mailbox/backlog-limit.ts';
 import { Evacuated } from '../mailbox/evacuated-tells.ts';
 import type { Host } from '../mailbox/host.ts';
 import { PROGRAM, ProgramQuestions } from '../mailbox/program-questions.ts';
@@ -220,6 +220,7 @@ export const hostOf = (
   return {
     ...{ pool, sight, program, flightMessages },
     evacuated: new Evacuated(backlogBytesMax(offHeapMb)),
+    snapshots: { bytes: 0, bytesMax: snapshotBytesMax(offHeapMb) },
     tree: outside.tree,
     touch: (what) => shell().touch(what),
     soon: () => shell().soon(),

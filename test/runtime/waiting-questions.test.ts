@@ -13,14 +13,14 @@ const call = fc.record({
 
 test('questions leave in order for each receiver, whichever are given up or expire meanwhile', () => {
   const property = fc.property(fc.array(call, { maxLength: 60 }), (calls) => {
-    const queue = new WaitingQuestions();
+    const queue = new WaitingQuestions(() => {});
     let model: OpenAsk[] = [];
     const waitingFor = (target: number) => model.filter(({ route }) => route.target === target);
     for (const [slot, { what, target, key, dueMs }] of calls.entries()) {
       if (what === 'add') {
         const entry = { slot, key, dueMs, route: { target, lane } } as OpenAsk;
         const hasRoom = waitingFor(target).length < lane.depthMax;
-        expect(queue.add({ entry, message: { kind: 'who' } })).toBe(hasRoom);
+        expect(queue.add({ entry, message: { kind: 'who' }, copiedBytes: 0 })).toBe(hasRoom);
         if (hasRoom) model.push(entry);
       } else if (what === 'send') {
         const sent: OpenAsk[] = [];

@@ -24,6 +24,7 @@ import {
 import { Lane } from '#native/lanes/lane.ts';
 import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
+import { Encoded } from '#native/lanes/nested.ts';
 import { type Envelope, HEADER_WORDS, KIND_MASK, REPLY } from '#native/lanes/record.ts';
 import { createArena, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';
@@ -113,7 +114,20 @@ const kinds: readonly (readonly [Field<unknown>, fc.Arbitrary<unknown>])[] = [
   ],
 ];
 
-test('whatever a declaration holds, what is received equals what was sent', () => {
+const copier = {
+  bytes: (value: Uint8Array) => value.slice(),
+  nested: (_: unknown, encoded: Uint8Array) => new Encoded(encoded),
+};
+
+const wipe = (value: unknown): void => {
+  if (typeof value !== 'object' || value === null) return;
+  for (const [name, inner] of Object.entries(value)) {
+    wipe(inner);
+    Reflect.set(value, name, 0);
+  }
+};
+
+test('whatever a declaration holds, what is received equals what was sent, also from a snapshot', () => {
   const given = pair();
   fc.assert(
     fc.property(
@@ -127,11 +141,36 @@ test('whatever a declaration holds, what is received equals what was sent', () =
         const body = Object.fromEntries(values.map((v, n) => [`f${n}`, v]));
         const got = pass({ m: fields }, { kind: 'm', ...body }, given);
         expect(got).toEqual({ kind: 'm', ...body });
+        const reused = structuredClone({ kind: 'm', ...body });
+        const snapshot = compile({ m: fields }).snapshot(given.producer, reused, copier);
+        wipe(reused);
+        expect(pass({ m: fields }, snapshot, given)).toEqual(got);
         expect(given.pool.free()).toBe(8);
       },
     ),
     { seed: SEED, numRuns: 200 },
   );
+});
+
+test('a snapshot refuses the same values as a lane, in the same words', () => {
+  const odd = [undefined, null, -1, 0.5, 1n, 'z', 'z'.repeat(40_000), [-1], new Uint8Array(3)];
+  const faultOf = (call: () => unknown): string => {
+    try {
+      call();
+      return '';
+    } catch (error) {
+      return String(error);
+    }
+  };
+  const same = { bytes: (value: Uint8Array) => value, nested: (value: unknown) => value };
+  for (const [x] of kinds) {
+    const { send, snapshot } = compile({ m: { x } });
+    for (const message of odd.map((value) => ({ kind: 'm', x: value }))) {
+      const { producer } = pair();
+      const fault = faultOf(() => send(producer, message, envelope, 0));
+      expect(faultOf(() => snapshot(producer, message, same))).toBe(fault);
+    }
+  }
 });
 
 test('a question carries who asked; its answer finds the question', () => {
