@@ -4,7 +4,7 @@
  */
 import { err, ok } from '#proto/result.ts';
 import type { Address } from '../actor.ts';
-import type { ChildOptions } from '../child-options.ts';
+import type { ChildOptions, GroupOptions } from '../child-options.ts';
 import { shapesOf } from '../system/sendings.ts';
 import type { StartedLine, Wanted } from '../system/thread.ts';
 import { CAUSE } from '../trace/ring.ts';
@@ -12,11 +12,30 @@ import type { ActorContext } from './actor-context.ts';
 import type { Host } from './host.ts';
 import type { Message } from './message.ts';
 
+const withDecider = <G extends { readonly decider?: GroupOptions['decider'] }>(group: G): G =>
+  group.decider instanceof URL ? { ...group, decider: group.decider.href } : group;
+
 /** Converts module URLs to strings, because a URL object cannot be sent to another thread. */
-const sendable = <C extends ChildOptions>(child: C): C =>
-  'children' in child
-    ? { ...child, children: child.children.map(sendable) }
-    : { ...child, module: child.module && String(child.module) };
+const sendable = <C extends ChildOptions>(child: C): C => {
+  if ('children' in child)
+    return { ...withDecider(child as C & GroupOptions), children: child.children.map(sendable) };
+  const { module, pool } = child;
+  return {
+    ...child,
+    module: module && String(module),
+    ...(pool && { pool: withDecider(pool) }),
+  };
+};
+
+/** The child is sent to the main thread after the step, which may reuse its config for the next one. */
+const copyOfChild = (child: StartedLine): StartedLine => {
+  const line = sendable(child);
+  try {
+    return structuredClone(line);
+  } catch {
+    return line; // The start fails on the same fault, and reports it in its result.
+  }
+};
 
 export const wantedOf = ({ name, declaration }: Address): Wanted => ({
   name,
@@ -46,7 +65,7 @@ export class Starting {
   start(of: Address, child: StartedLine, resume: Message): void {
     const { mailbox, host } = this;
     checkStart(of, child);
-    const line = sendable(child);
+    const line = copyOfChild(child);
     const wanted = wantedOf(of);
     const trace = mailbox.out.trace();
     this.pending++;

@@ -204,6 +204,30 @@ test('a start that meets the stop of the system leaves no thread behind', async 
   await expect(system.stop(scripted)).rejects.toThrow('only what was started at run time');
 });
 
+test('a child gets the config as it was at the call of fx.start', async () => {
+  await run(system, 'host', ({ fx, to }) => {
+    const module = new URL('scripted-config.ts', fx.mailbox.module);
+    const child = { name: 'a', module, thread: '.host', config: { n: 1 } };
+    fx.start(to('a'), child, { kind: 'begun' });
+    child.config.n = 2;
+  });
+  await counted(system, 'host', 'begun', 1);
+  await run(system, 'a', ({ fx }) => fx.emit('n', fx.mailbox.config.n));
+  expect(await counted(system, 'a', 'n', 1)).toBe(1);
+});
+
+test('an actor can start a group and a pool whose deciders are URLs', async () => {
+  await run(system, 'host', ({ fx, to, state }) => {
+    const module = new URL(fx.mailbox.module);
+    const decider = new URL('../fixtures-deciders/decider.ts', module);
+    const children = [{ name: 'p', actor: 'scripted', module, pool: { size: 1, decider } }];
+    state.answered = () => fx.emit('answered', 1);
+    fx.start(to('g'), { name: 'g', decider, children }, { kind: 'begun' });
+  });
+  await counted(system, 'host', 'answered', 1);
+  expect(paths()).toEqual(['host', 'g.p.p-1']);
+});
+
 const seed = Number(process.env.KILL_SEEDS ?? 1);
 test(`whatever is started, stopped and crashed at once: every call ends, and the tree has who answers (seed ${seed})`, async () => {
   const chance = random(seed);
