@@ -26,7 +26,7 @@ export class Snapshots implements Copier {
   private readonly host: Host;
   private readonly isNeeded: boolean;
   /** This actor's part of the thread's budget. */
-  private used = 0;
+  used = 0;
   /** The copies of large arrays. One that is sent to several actors is copied once, and so also takes only one slab. */
   private copies: WeakMap<Uint8Array, Uint8Array> | undefined;
 
@@ -69,7 +69,7 @@ export class Snapshots implements Copier {
     return this.admits(bytes) ? new Encoded(bytes) : value;
   }
 
-  /** The originals may stay alive, so unlimited copies could get the thread of a valid program killed. */
+  /** The originals may stay alive, and the watchdog does not count the copies, so they need a limit of their own. */
   private admits({ length }: Uint8Array): boolean {
     const budget = this.host.snapshots;
     if (budget.bytes + length > budget.bytesMax * (length < LARGE_BYTES ? 1 : LARGE_PART)) {

@@ -129,6 +129,8 @@ export type Beat = {
   readonly lagMs: number;
   readonly heapBytes: number;
   readonly arrayBufferBytes: number;
+  /** The copies of outgoing messages among them, which have a limit of their own (mailbox/snapshots.ts). */
+  readonly copiedBytes?: number;
   /** Actors that wait for room: on another actor, or on a slab (-1). */
   readonly suspended: readonly {
     readonly actor: number;
@@ -199,13 +201,13 @@ export type ThreadControl = {
   /** Opens the io and starts the core of one actor. `start` is the number of this start (`Member.starts`). */
   open(actor: number, start?: number): Promise<void>;
   /** Calls the core's drain, or returns false if it has none. An 'ended' event reports the end of the drain. */
-  drain(actor: number): boolean;
+  drain(actor: number): Promise<boolean>;
   /** Stops handling messages and closes the io. Waits for the io to close unless `waits` is false. */
   close(actor: number, waits?: boolean): Promise<void>;
   /** Breaks a deadlock: this actor's blocked tells and asks become dead letters, and its answers are kept. */
   relieve(actor: number): number;
   /** `sentMs` is the time of the call in monotonic milliseconds. */
-  ping(sentMs: number): Beat;
+  ping(sentMs: number): Beat | Promise<Beat>;
   /** Replaces the live traces that this thread feeds. */
   tap(specs: readonly TapSpec[]): void;
   /** OTP's sys verbs, between two steps. Throw for an actor that does not run here. */

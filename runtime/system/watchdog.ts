@@ -232,9 +232,14 @@ class Pulse {
     watched.asking = false;
   }
 
-  private weigh(thread: Thread, { arrayBufferBytes }: Beat): void {
+  private weigh(thread: Thread, { arrayBufferBytes, copiedBytes = 0 }: Beat): void {
     const { offHeapMb } = this.limits;
-    if (offHeapMb === undefined || arrayBufferBytes <= offHeapMb * MIB || !thread.alive()) return;
+    if (
+      offHeapMb === undefined ||
+      arrayBufferBytes - copiedBytes <= offHeapMb * MIB ||
+      !thread.alive()
+    )
+      return;
     const holds = Math.round(arrayBufferBytes / MIB);
     this.faulty(thread, `holds ${holds} MiB outside its heap, above its limit of ${offHeapMb}`);
   }

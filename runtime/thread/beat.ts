@@ -4,6 +4,7 @@ import { isChoked } from '#native/lanes/choking.ts';
 import type { Lane } from '#native/lanes/lane.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Beat } from '../system/thread.ts';
+import { ownHeap } from './quiet-garbage.ts';
 
 /** Any actor may free a slab, so a wait for one is blamed on the receiver only after this long. */
 const SLAB_WAIT_MS = 10_000;
@@ -27,7 +28,19 @@ export const beatOf = (open: readonly Mailbox[], sentMs: number, longestMs: numb
   return {
     lagMs: Math.max(0, monotonicMs() - sentMs, longestMs),
     ...{ heapBytes, arrayBufferBytes },
+    copiedBytes: open.reduce((n, m) => n + m.snapshots.used, 0),
     suspended: open.flatMap(suspensionOf),
     openAsks: open.reduce((n, m) => n + m.asking.open, 0),
   };
+};
+
+/** A thread above `offHeapMb` is terminated, so it first collects its garbage, such as the copies of messages that have left. */
+export const withoutGarbage = (
+  measure: () => Beat,
+  offHeapMb = Number.POSITIVE_INFINITY,
+): Beat | Promise<Beat> => {
+  const beat = measure();
+  if (beat.arrayBufferBytes - beat.copiedBytes! <= offHeapMb * 2 ** 20) return beat;
+  // A Node without the inspector cannot collect on request, and the first figure stands.
+  return ownHeap.collect().then(measure, () => beat);
 };

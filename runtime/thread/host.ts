@@ -218,7 +218,7 @@ export const hostOf = (
   const dead = lettersTo(places, outside.post, log);
   const program = new ProgramQuestions(dead);
   return {
-    ...{ pool, sight, program, flightMessages },
+    ...{ pool, sight, program, flightMessages, dead, log },
     evacuated: new Evacuated(backlogBytesMax(offHeapMb)),
     snapshots: { bytes: 0, bytesMax: snapshotBytesMax(offHeapMb) },
     tree: outside.tree,
@@ -243,11 +243,9 @@ export const hostOf = (
       register.stir();
       wakers.wake(thread);
     },
-    dead,
     // Signals have no rate limit, because each one matters and they are rare.
     signal: ({ index: actor }, event) =>
       outside.post({ kind: 'signal', actor, event: signalOf(event), atMs: unixMs() }),
-    log,
     crash: (mailbox, kind, error) => {
       if (mailbox.closed || shell().stopped) return;
       const { index: actor, path } = mailbox;

@@ -34,8 +34,8 @@ import type {
 } from '../system/thread.ts';
 import { Sight } from '../trace/sight.ts';
 import type { TapSpec } from '../trace/tap.ts';
-import { beatOf } from './beat.ts';
-import { beginDrain, closeLimitMs, isDraining } from './draining.ts';
+import { beatOf, withoutGarbage } from './beat.ts';
+import { beginDrain, closeLimitMs, isDraining, mayDrain } from './draining.ts';
 import { bornOrDumped, closeUnstarted, dumpedStart, rethrowNamed } from './failed-start.ts';
 import { type Fall, hostOf, logFailedClose, thrown } from './host.ts';
 import { type Loaded, loadStaying, protocolOf, sendingsOfAll } from './loading.ts';
@@ -165,7 +165,9 @@ export class Residence implements ThreadControl {
     });
   }
 
-  drain(actor: number): boolean {
+  async drain(actor: number): Promise<boolean> {
+    // An actor that its thread is restarting has no io to drain to yet.
+    if (mayDrain(this.mailboxes.get(actor))) await Promise.allSettled([this.turns.get(actor)]);
     const mailbox = this.mailboxes.get(actor);
     return mailbox !== undefined && beginDrain(mailbox, this.shell, this.host);
   }
@@ -201,11 +203,12 @@ export class Residence implements ThreadControl {
     this.machine.wakers.rouse(this.setup.thread);
   }
 
-  ping(sentMs: number): Beat {
+  ping(sentMs: number): Beat | Promise<Beat> {
     this.custody.identify();
     this.host.evacuated.forgetEnded((actor) => this.host.gone(actor) && !this.mailboxes.has(actor));
-    const open = [...this.mailboxes.values()];
-    return beatOf(open, sentMs, this.shell.takeLongestMs());
+    const longestMs = this.shell.takeLongestMs();
+    const measure = (): Beat => beatOf([...this.mailboxes.values()], sentMs, longestMs);
+    return withoutGarbage(measure, this.setup.offHeapMb);
   }
 
   tap(specs: readonly TapSpec[]): void {

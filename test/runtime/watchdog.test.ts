@@ -44,7 +44,7 @@ const watched = (silentMs = 10 * SECOND_MS) => {
   } as unknown as Population;
   dog = watchOver(
     population,
-    { silentMs, offHeapMb: undefined },
+    { silentMs, offHeapMb: 1 },
     {
       faulty: (_, text) => thread.faults.push(text),
       circle: () => {},
@@ -66,6 +66,16 @@ test('a thread that works is asked every second, one that rests every fifth', as
   expect(thread.asked).toBe(24);
   await seconds(20);
   expect(thread.asked).toBe(28);
+});
+
+test('the copies of outgoing messages do not count against offHeapMb', async () => {
+  const thread = watched();
+  thread.beat = { ...BEAT, arrayBufferBytes: 1_200_000, copiedBytes: 200_000 };
+  await seconds(5);
+  expect(thread.faults).toEqual([]);
+  thread.beat = { ...thread.beat, copiedBytes: 0 };
+  await seconds(5);
+  expect(thread.faults).toHaveLength(1);
 });
 
 test('a thread whose actor waits for room is asked every second: it may stand in a circle', async () => {

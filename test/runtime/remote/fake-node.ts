@@ -11,7 +11,7 @@ import type { ActorSpec, Nodes } from '#runtime/spec.ts';
 import type { ActorPlace } from '#runtime/system/directory.ts';
 import { layLanes } from '#runtime/system/laying.ts';
 import { sharedMemory } from '#runtime/system/shared-memory.ts';
-import type { MainControl, ThreadEvent } from '#runtime/system/thread.ts';
+import type { Beat, MainControl, ThreadEvent } from '#runtime/system/thread.ts';
 import { Residence } from '#runtime/thread/residence.ts';
 import { ringBytes } from '#runtime/trace/ring.ts';
 import { controlBytes } from '#runtime/trace/sight.ts';
@@ -169,10 +169,12 @@ export const startNode = async (
       ),
     /** Whether the actor or stand-in has a message that waits for room or for a slab. */
     isBlocked: (path: string): boolean =>
-      thread.ping(0).suspended.some(({ actor }) => places[actor]!.path === path),
+      (thread.ping(0) as Beat).suspended.some(({ actor }) => places[actor]!.path === path),
     /** Whom the watchdog takes a blocked actor to wait for; undefined if any slab would do. */
     awaitedBy: (path: string): string | undefined => {
-      const { on } = thread.ping(0).suspended.find(({ actor }) => places[actor]!.path === path)!;
+      const { on } = (thread.ping(0) as Beat).suspended.find(
+        ({ actor }) => places[actor]!.path === path,
+      )!;
       return places[on]?.path;
     },
     suspend: thread.suspend.bind(thread),
