@@ -53,5 +53,7 @@ export type GroupOptions = {
   readonly backoff?: Partial<Backoff>;
   /** The module whose default export, a `Decider`, says what becomes of a child that failed. */
   readonly decider?: URL | string;
-} & Partial<Pick<SupervisorSpec, 'autoShutdown' | 'restart' | 'significant' | 'start'>>;
+} & Partial<
+  Pick<SupervisorSpec, 'autoShutdown' | 'concurrency' | 'restart' | 'significant' | 'start'>
+>;
 export type ChildOptions = ActorOptions | GroupOptions;

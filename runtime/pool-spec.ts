@@ -10,6 +10,8 @@ export type PoolShape = PoolRouting & {
   readonly intensity?: Intensity;
   /** How long restarts of its members are delayed (default: supervisors/backoff.ts). */
   readonly backoff?: Backoff;
+  /** How many members may restart, drain or close at a time (default 1). */
+  readonly concurrency?: number | undefined;
   /** See SupervisorSpec. */
   readonly decider?: string | undefined;
 };
@@ -28,7 +30,7 @@ export const membersOf = (
 
 /** `line` is the specification of each member. A significant pool has ended when all of its members have. */
 export const poolOf = (line: ActorSpec, shape: PoolShape): SupervisorSpec => {
-  const { route, by, intensity = INTENSITY, backoff, decider } = shape;
+  const { route, by, intensity = INTENSITY, backoff, concurrency, decider } = shape;
   const { start, ...like } = line;
   return {
     kind: 'supervisor',
@@ -36,6 +38,7 @@ export const poolOf = (line: ActorSpec, shape: PoolShape): SupervisorSpec => {
     strategy: 'one_for_one',
     intensity,
     ...(backoff === undefined ? {} : { backoff }),
+    ...(concurrency === undefined ? {} : { concurrency }),
     ...(decider === undefined ? {} : { decider }),
     ...(start === undefined ? {} : { start }),
     ...(like.significant ? { significant: true, autoShutdown: 'all_significant' } : {}),

@@ -116,6 +116,8 @@ export type SupervisorSpec = {
   readonly autoShutdown?: AutoShutdown;
   /** How long restarts are delayed (default: supervisors/backoff.ts). */
   readonly backoff?: Backoff;
+  /** How many of its children may restart, drain or close at a time (default 1). */
+  readonly concurrency?: number | undefined;
   /** Default `in-order`. */
   readonly start?: Start;
   readonly children: readonly ChildSpec[];

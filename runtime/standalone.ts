@@ -16,7 +16,10 @@ import { type System, startSystem as startSpec } from './system.ts';
 import { nodeSection } from './topology/sections.ts';
 import { openReporter } from './unwatched.ts';
 
-export type SystemOptions = Omit<GroupOptions, 'name' | 'restart' | 'significant' | 'start'> &
+export type SystemOptions = Omit<
+  GroupOptions,
+  'name' | 'concurrency' | 'restart' | 'significant' | 'start'
+> &
   NodesOptions &
   Partial<
     Pick<

@@ -15,6 +15,7 @@ import { checkStart, wantedOf } from '../mailbox/starting.ts';
 import { referenceIn } from '../remote/references.ts';
 import { type ChildSpec, SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
 import { Refusal } from './census.ts';
+import { inTurns } from './concurrency.ts';
 import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
 import { CLOSE_MS, dropFolders, type Member } from './member.ts';
 import { Misfits } from './misfits.ts';
@@ -223,10 +224,12 @@ export class Children {
     const inner = [...this.lines].filter(
       (one) => one.members.length > 0 && one.path.startsWith(`${path}.`),
     );
-    for (const one of inner.reverse()) await this.end(one);
-    for (const member of members) {
-      await drainOne(this.population, member, Number.POSITIVE_INFINITY, this.on.drained);
-    }
+    const { root } = this.population.census;
+    const byFirst = new Map(inner.reverse().map((one) => [one.members[0]!, one]));
+    await inTurns(root, [...byFirst.keys()], (first) => this.end(byFirst.get(first)!));
+    await inTurns(root, members, (m) =>
+      drainOne(this.population, m, Number.POSITIVE_INFINITY, this.on.drained),
+    );
     await this.supervision.remove(members);
     // An io that is still closing may write into its folder.
     await Promise.all(members.map((m) => closedAfterCrash(this.population, m)));

@@ -1,11 +1,14 @@
 /**
  * Coordinated shutdown. The actors drain phase by phase, and within a phase in start order; then all stop in reverse start order.
  * Each phase has its own time plus what earlier ones have left over. No actor gets more than half of the remaining time while others
- * wait, and one that does not stop in time is terminated.
+ * wait, and one that does not stop in time is terminated. The children of a concurrent group overlap.
  */
+import { unixMs } from '#native/clock.ts';
 import type { RuntimeEvent } from '../events.ts';
 import { PHASE_DEFAULT, type ShutdownPhase } from '../spec.ts';
 import { withDeadline } from '../thread/port.ts';
+import { inTurns, slotsOf } from './concurrency.ts';
+import { parentOf } from './directory.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
 import { closeActor, closedAfterCrash, markLeaving } from './stopping.ts';
@@ -40,7 +43,7 @@ const PROXIES_MS = 500;
 const THREAD_END_MS = 5000;
 
 /** An actor's share of the remaining time. An actor that hangs must not use up the time of those that wait behind it. */
-const shareOf = (leftMs: number, waiting: number): number => (waiting > 0 ? leftMs / 2 : leftMs);
+const shareOf = (leftMs: number, isAwaited: boolean): number => (isAwaited ? leftMs / 2 : leftMs);
 
 export type ShutdownReport = {
   /** Paths in the order in which they stopped, without those that had stopped before the shutdown. */
@@ -118,18 +121,33 @@ const drainPhase = async (
 ): Promise<void> => {
   const members = population.members.filter((m) => (m.spec.phase ?? PHASE_DEFAULT) === name);
   if (members.length > 0) on.report({ kind: 'phase', phase: name });
-  for (const [k, member] of members.entries()) {
-    const mayMs = (): number => shareOf(untilMs - performance.now(), members.length - k - 1);
+  const { root } = population.census;
+  await inTurns(root, members, async (member, isAwaited) => {
+    const mayMs = (): number => shareOf(untilMs - performance.now(), isAwaited);
     const told = on.told(member);
     // Half of the actor's time is for reading tells, and half for draining. Tells left unread become dead letters.
     const readMs = Math.min(budgetOf(member), mayMs()) / 2;
     if (told !== undefined) await withDeadline(told, readMs, member.place.path).catch(() => {});
     // A long step looks like an endless loop, and waiting for several of those would use up the time of the healthy actors.
     const stepMs = course.late.size === 0 ? budgetOf(member) * STEP_PART : 0;
-    const inTime = await drainOne(population, member, mayMs(), on.ended, stepMs);
-    if (course.stoppedBefore.has(member)) continue;
+    // In a concurrent group, the thread may be busy with the drains of siblings.
+    const busyMs = slotsOf(root, member).length > 0 ? budgetOf(member) : stepMs;
+    const inTime = await drainOne(population, member, mayMs(), on.ended, busyMs);
+    if (course.stoppedBefore.has(member)) return;
     if (member.state === 'stopped' && inTime) course.order.push(member.place.path);
     if (!inTime && budgetOf(member) > 0) course.late.add(member.place.path);
+  });
+};
+
+/** Names the remedy where several members of a pool, or several children that were started at run time, have run out of time. */
+const warnOfLate = ({ members }: Population, { late }: Course, on: ShutdownListener): void => {
+  const children = members.flatMap(({ place: { path, pool, origin } }) =>
+    late.has(path) ? (pool === undefined ? (origin ?? []) : path) : [],
+  );
+  for (const [path, { length }] of Map.groupBy(new Set(children), parentOf)) {
+    const text = `${length} children did not finish before the shutdown: raise the concurrency of their group or pool, or the time of their phase`;
+    if (length > 1)
+      on.report({ kind: 'log', path, level: 'warn', text, fields: {}, atMs: unixMs() });
   }
 };
 
@@ -156,9 +174,10 @@ export const shutDown = async (
   on.report({ kind: 'phase', phase: 'stop' });
   const untilMs = drainedMs + stopMs * (1 - RESERVE_PART);
   const endings: Promise<void>[] = [];
-  for (const [waiting, member] of [...population.members.entries()].reverse()) {
-    const mayMs = Math.max(1, shareOf(untilMs - performance.now(), waiting));
-    if (member.state === 'running') {
+  const { census, members } = population;
+  await inTurns(census.root, members.toReversed(), async (member, isAwaited) => {
+    const mayMs = Math.max(1, shareOf(untilMs - performance.now(), isAwaited));
+    if (member.state === 'running' || member.state === 'stopping') {
       const stopped = withDeadline(closeActor(population, member), mayMs, member.place.path);
       if (!(await stopped.catch(() => false))) late.add(member.place.path);
       order.push(member.place.path);
@@ -170,11 +189,12 @@ export const shutDown = async (
     population.end(member, true);
     const thread = population.thread(member);
     const inside = thread === undefined ? [] : population.residents(thread.index);
-    if (thread === undefined || inside.some((m) => m.state !== 'stopped')) continue;
+    if (thread === undefined || inside.some((m) => m.state !== 'stopped')) return;
     const ended = withDeadline(thread.terminate('asked'), THREAD_END_MS, 'ending');
     const told = (hasEnded: boolean): void => void (hasEnded || stuck.push(member.place.path));
     endings.push(ended.then(told, () => told(false)));
-  }
+  });
+  warnOfLate(population, course, on);
   await Promise.all(endings);
   for (const proxy of population.census.proxies()) population.end(proxy, true);
   on.report({ kind: 'phase', phase: 'stopped' });

@@ -1,5 +1,6 @@
 /** The starts that are due or under way, and which of them may overlap. */
 import type { SupervisorSpec } from '../spec.ts';
+import { concurrencyOf, slotsOf } from './concurrency.ts';
 import type { FirstStart } from './first-start.ts';
 import type { Member } from './member.ts';
 import type { Newcomers } from './newcomers.ts';
@@ -7,8 +8,8 @@ import type { Population } from './population.ts';
 
 /** The name of a child of the root, or the index of a thread. */
 type Group = string | number;
-/** For each group with starts under way, whether they include a restart. */
-type UnderWay = Map<Group, 'first' | 'restart'>;
+/** The starts of a group that are under way, the restarts among them, and the actors that they keep waiting. */
+type UnderWay = { readonly all: Member[]; readonly restarts: Member[]; readonly waiting: Member[] };
 
 export class Starts {
   /** Actors that should run and do not, and when they may be started. */
@@ -45,11 +46,20 @@ export class Starts {
   beginDue(nowMs: number, start: (m: Member) => Promise<void>, over: () => void): void {
     if (this.wanted.size === 0) return;
     const held = new Set<Group>();
-    const underWay: UnderWay = new Map();
-    for (const m of this.busy.keys()) this.note(m, underWay);
+    const groups = new Map<Group, UnderWay>();
+    const underWayAt = (m: Member): UnderWay => {
+      const group = this.group(m);
+      if (!groups.has(group)) groups.set(group, { all: [], restarts: [], waiting: [] });
+      return groups.get(group)!;
+    };
+    for (const m of this.busy.keys()) this.note(m, underWayAt(m));
     for (const m of this.population.members) {
       const notBeforeMs = this.wanted.get(m);
-      if (notBeforeMs === undefined || notBeforeMs > nowMs || !this.mayBegin(m, underWay)) continue;
+      if (notBeforeMs === undefined || notBeforeMs > nowMs) continue;
+      const underWay = underWayAt(m);
+      const mayJoin = this.mayJoin(m, underWay);
+      if (!mayJoin) underWay.waiting.push(m);
+      if (!mayJoin || !this.isReady(m)) continue;
       // A start on a thread that is being ended would fail and count as a crash. The rest of the group waits too, to keep its order.
       const ending = this.population.thread(m)?.ending();
       if (ending !== undefined) {
@@ -74,17 +84,34 @@ export class Starts {
     return dot < 0 ? thread : path.slice(0, dot);
   }
 
-  /** First starts follow their own order and may overlap, but a restart never overlaps with another start in its group. */
-  private mayBegin(m: Member, underWay: UnderWay): boolean {
-    const others = underWay.get(this.group(m));
-    if (others === 'restart' || (others === 'first' && !this.isNew(m))) return false;
+  /** First starts follow their own order and may overlap. A restart overlaps only with other children of a concurrent group. */
+  private mayJoin(m: Member, { all, restarts, waiting }: UnderWay): boolean {
+    const isNew = this.isNew(m);
+    const others = isNew ? restarts : all;
+    if (others.length === 0) return true;
+    const { root } = this.population.census;
+    const own = slotsOf(root, m);
+    const limitWith = (other: Member): number => concurrencyOf(own, slotsOf(root, other));
+    const taken = isNew ? 1 : Math.max(1, restarts.length);
+    if (others.some((other) => limitWith(other) <= taken)) return false;
+    // As in `inTurns`, the children of two concurrent groups that were started alternately need not alternate again.
+    const isElsewhere = (other: Member): boolean => {
+      const [slot] = slotsOf(root, other);
+      return (
+        slot !== undefined && slot.child === other.place.origin && slot.group !== own[0]!.group
+      );
+    };
+    return waiting.every((other) => limitWith(other) > 1 || isElsewhere(other));
+  }
+
+  private isReady(m: Member): boolean {
     if (this.busy.has(m)) return false;
     if (this.first.awaits(m.place.path) && !this.first.mayBegin(m.place.path)) return false;
     return this.newcomers.mayBegin(m);
   }
 
-  private note(m: Member, underWay: UnderWay): void {
-    const group = this.group(m);
-    if (underWay.get(group) !== 'restart') underWay.set(group, this.isNew(m) ? 'first' : 'restart');
+  private note(m: Member, { all, restarts }: UnderWay): void {
+    all.push(m);
+    if (!this.isNew(m)) restarts.push(m);
   }
 }

@@ -1,9 +1,15 @@
 /** Stops actors on their threads, and ends the threads that become empty. */
+import { oncePer } from '#proto/once-per.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
-import { whileAlive } from './threads.ts';
+import { type Thread, whileAlive } from './threads.ts';
 
 export const isAlive = (m: Member): boolean => m.state === 'running' || m.state === 'starting';
+
+const needsThread = (m: Member): boolean => isAlive(m) || m.state === 'stopping';
+
+/** The closings under way on a thread, each of which ends within its time limit. A neighbour's failure must not cut them short. */
+export const closingsOn = oncePer((_: Thread) => new Set<Promise<boolean>>());
 
 /** The whole system is about to stop. Other nodes must not take the ends that follow as permanent, because it may start again. */
 export const markLeaving = (population: Population): void => {
@@ -14,7 +20,7 @@ export const markLeaving = (population: Population): void => {
 
 /**
  * Closes an actor within its shutdownMs. Resolves to false if that times out or fails, and the thread must then be terminated. With
- * brutal_kill the thread ends at once, unless other actors run or start on it.
+ * brutal_kill the thread ends at once, unless other actors run, start or close on it.
  */
 export const closeActor = async (population: Population, member: Member): Promise<boolean> => {
   const thread = population.thread(member);
@@ -23,13 +29,15 @@ export const closeActor = async (population: Population, member: Member): Promis
   const { index, path } = member.place;
   if (member.spec.shutdownMs !== 'brutal_kill') {
     const closed = thread.control.close(index);
-    return whileAlive(thread, closed, `${path}: stop`, member.spec.shutdownMs).then(
+    const closing = whileAlive(thread, closed, `${path}: stop`, member.spec.shutdownMs).then(
       () => true,
       () => false,
     );
+    closingsOn(thread).add(closing);
+    return closing.finally(() => closingsOn(thread).delete(closing));
   }
   const others = population.residents(thread.index).filter((m) => m !== member);
-  if (!others.some(isAlive)) return thread.terminate('asked');
+  if (!others.some(needsThread)) return thread.terminate('asked');
   thread.control.close(index, false).catch(() => {}); // The thread may have ended meanwhile.
   return true;
 };
@@ -45,6 +53,7 @@ export const stopActor = async (
   member.state = 'stopped';
   population.end(member, forGood);
   if (inTime || thread === undefined || !thread.alive()) return true;
+  await Promise.all(closingsOn(thread));
   const text = `${member.place.path} failed to close, or did not stop within its time limit`;
   return thread.terminate('killed', text);
 };
@@ -62,7 +71,7 @@ export const closedAfterCrash = async (population: Population, member: Member): 
   await whileAlive(thread, thread.control.close(index), path, shutdownMs).catch(() => {});
 };
 
-/** Ends the threads of `members` on which no actor is alive or due to start. Returns one actor of each thread that is stuck. */
+/** Ends the threads of `members` on which no actor is alive, closing or due to start. Returns one actor of each thread that is stuck. */
 export const endEmptyThreads = async (
   population: Population,
   members: readonly Member[],
@@ -72,7 +81,7 @@ export const endEmptyThreads = async (
   for (const thread of new Set(members.map((m) => population.thread(m)))) {
     if (thread === undefined || !thread.alive()) continue;
     const isNeeded = (): boolean =>
-      population.residents(thread.index).some((m) => isAlive(m) || isDue(m));
+      population.residents(thread.index).some((m) => needsThread(m) || isDue(m));
     if (isNeeded()) continue;
     const inside = population.residents(thread.index);
     await Promise.all(inside.map((m) => closedAfterCrash(population, m)));

@@ -1,6 +1,6 @@
 /**
  * Carries out what the supervisors decide. Exits come in one at a time; restarts wait for their back-off without holding
- * up others; below one child of the root everything restarts one after the other, in start order.
+ * up others; below one child of the root everything restarts one after the other, in start order (but see concurrency.ts).
  */
 import { monotonicMs } from '#native/clock.ts';
 import { oncePer } from '#proto/once-per.ts';
@@ -19,7 +19,8 @@ import { Newcomers } from './newcomers.ts';
 import type { Population } from './population.ts';
 import { isRemote, isSpared, revivedBy } from './stand-ins.ts';
 import { Starts } from './starts.ts';
-import { endEmptyThreads, isAlive, markLeaving, stopActor } from './stopping.ts';
+import { closingsOn, endEmptyThreads, isAlive, markLeaving } from './stopping.ts';
+import { Stops } from './stops.ts';
 import { groupAt } from './supervision-tree.ts';
 import type { Thread } from './threads.ts';
 
@@ -61,8 +62,7 @@ export class Supervision {
   private readonly asked: { readonly work: () => Promise<void>; readonly done: () => void }[] = [];
   private readonly newcomers = new Newcomers();
   private readonly starts: Starts;
-  /** Actors that were stopped on request. They stay in the tree for a moment, so a plan may still name them. */
-  private readonly removed = new WeakSet<Member>();
+  private readonly stops: Stops;
   /** No more decisions are taken, and nobody is started. */
   halted = false;
   private working = false;
@@ -80,6 +80,7 @@ export class Supervision {
   constructor(root: SupervisorSpec, population: Population, seed: number, on: SupervisionListener) {
     this.first = new FirstStart(root);
     this.starts = new Starts(root, population, this.first, this.newcomers);
+    this.stops = new Stops(population, on.stuck);
     this.judgement = new Judgement(root, { seed, direct: on.direct });
     this.population = population;
     this.on = on;
@@ -115,22 +116,21 @@ export class Supervision {
     return this.judgement.hasEnded(group);
   }
 
-  /** Stops these actors permanently, in reverse order. */
-  remove(members: readonly Member[]): Promise<void> {
-    return this.between(async () => {
-      for (const m of members) {
-        this.starts.wanted.delete(m);
-        this.removed.add(m);
-      }
+  /** Stops the actors of one child permanently. If its group is concurrent, supervision goes on while they close. */
+  async remove(members: readonly Member[]): Promise<void> {
+    let overlaps = false;
+    await this.between(async () => {
+      for (const m of members) this.starts.wanted.delete(m);
       this.newcomers.forget(members);
-      for (const m of [...members].reverse()) {
-        if (this.population.isGone(m)) continue;
-        await this.end(m, true);
+      overlaps = this.stops.remove(members, (m) => {
         this.on.unread(m, this.population.end(m, true));
         this.on.report({ kind: 'ended', path: m.place.path, reason: 'normal' });
-      }
-      await this.clear(members, false);
+      });
+      if (!overlaps) await this.stops.removed(members).then(() => this.clear(members, false));
     });
+    if (!overlaps) return;
+    await this.stops.removed(members);
+    await this.between(() => this.clear(members, false));
   }
 
   /** Called when the child that contained these actors has left the tree. */
@@ -160,7 +160,7 @@ export class Supervision {
     for (const m of alive) if (!isFailure(reason) && this.newcomers.has(m)) this.started(m, false);
     const isNew = (m: Member): boolean =>
       this.newcomers.fail(m, new Error(`${m.place.path} ended while it started`));
-    const fresh = alive.filter((m) => !isNew(m) && !isRemote(m));
+    const fresh = alive.filter((m) => !isNew(m) && !isRemote(m) && !this.stops.isRemoved(m));
     // Each supervisor is notified of its own children.
     const families = [...Map.groupBy(fresh, (m) => parentOf(m.place.path)).values()];
     for (const m of alive) m.state = 'failed';
@@ -190,7 +190,7 @@ export class Supervision {
   /** Called when an actor has crashed and its thread restarts it under a grant. */
   returns(member: Member): void {
     this.grants.learn(member);
-    if (!isAlive(member)) return; // it is being stopped
+    if (!isAlive(member) || this.stops.isRemoved(member)) return; // it is being stopped
     this.population.rouse();
     const exit = { reason: 'crash', atMs: monotonicMs() } as const;
     const plan = this.planAtOnce([member], exit);
@@ -228,7 +228,10 @@ export class Supervision {
     await this.work;
     for (const { done } of this.asked.splice(0)) done();
     this.newcomers.close();
-    await Promise.allSettled(this.starts.busy.values());
+    await Promise.allSettled([
+      ...this.starts.busy.values(),
+      this.stops.removed(this.population.members),
+    ]);
   }
 
   private wake(): void {
@@ -292,7 +295,7 @@ export class Supervision {
     this.isStopping = true;
     if (returns && first.state === 'running') {
       // The history has changed since the grant, so the incarnation that the thread started is stopped again.
-      await this.end(first);
+      await this.stops.one(first);
       first.state = 'failed';
     }
     await this.carryOut(plan, exit.reason, members);
@@ -300,23 +303,23 @@ export class Supervision {
 
   private async renew(member: Member): Promise<void> {
     if (member.state !== 'running') return; // The actor has died meanwhile, and its supervisor handles that.
-    await this.end(member);
+    if (this.stops.isRemoved(member)) return;
+    await this.stops.one(member);
     this.starts.wanted.set(member, performance.now());
-  }
-
-  private async end(m: Member, forGood = false): Promise<void> {
-    if (!(await stopActor(this.population, m, forGood))) this.on.stuck(m);
   }
 
   private async carryOut(plan: Plan, reason: Reason, dead: readonly Member[]): Promise<void> {
     // Children leave the tree at any time, also while the plan is carried out.
     const { byPath } = this;
     const find = (paths: readonly string[]): Member[] =>
-      paths.flatMap((p) => byPath.get(p) ?? []).filter((m) => !this.removed.has(m) && !isSpared(m));
+      paths
+        .flatMap((p) => byPath.get(p) ?? [])
+        .filter((m) => !this.stops.isRemoved(m) && !isSpared(m));
     for (const path of plan.escalated) this.on.report({ kind: 'escalated', path });
+    await this.stops.removed(plan.stop.flatMap((p) => byPath.get(p) ?? []));
     const stopped = find(plan.stop).filter((m) => m.state === 'running' || this.starts.busy.has(m));
     const gone = find(plan.gone);
-    for (const m of stopped) await this.end(m, gone.includes(m));
+    await this.stops.all(stopped, new Set(gone));
     for (const m of gone) {
       this.starts.wanted.delete(m);
       this.first.settle(m.place.path);
@@ -372,7 +375,9 @@ export class Supervision {
     const crash = failedStart(m, error);
     const { reason } = crash;
     this.on.report({ kind: 'crash', crash, atMs: Date.now() });
-    if (this.newcomers.fail(m, error)) return; // The other actors on its thread keep running.
+    if (this.newcomers.fail(m, error) || this.stops.isRemoved(m)) return; // The other actors on its thread keep running.
+    if (thread !== undefined && closingsOn(thread).size > 0) await Promise.all(closingsOn(thread));
+    if (m.state !== 'starting') return;
     // If the thread has ended, its successor is not to blame.
     if (!thread?.alive()) return this.died([m], reason, crash.error);
     const isInside = (r: Member): boolean => r.state === 'running' || this.starts.busy.has(r);

@@ -15,6 +15,7 @@ const LINE_KEYS: readonly string[] = [
   'at',
   'autoShutdown',
   'backoff',
+  'concurrency',
   'config',
   'decider',
   'durable',

@@ -103,6 +103,13 @@ const decider = z
     'Module whose default export decides what happens to a failed child, relative to the topology file',
   );
 
+const concurrency = z
+  .int()
+  .min(1)
+  .max(1024)
+  .optional()
+  .describe('How many of its children may restart, drain or close at a time; by default one');
+
 /** Members of a pool are named by their number: `scorer-1`. */
 export const pool = z.strictObject({
   size: z.int().min(1).max(THREADS_MAX).describe('Number of members'),
@@ -127,6 +134,7 @@ export const pool = z.strictObject({
     .prefault({})
     .describe('Restart limit for all members together, above which the pool fails'),
   backoff: backoff.prefault({}).describe('Delays between restarts of its members'),
+  concurrency,
   decider,
 });
 
@@ -221,6 +229,7 @@ const group = {
     .describe('Whether its exit counts for autoShutdown of its own supervisor'),
   autoShutdown,
   backoff: backoff.prefault({}).describe('Delays between restarts of its children'),
+  concurrency,
   decider,
   start,
 };

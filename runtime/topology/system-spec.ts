@@ -39,7 +39,7 @@ const childOf = (checked: CheckedLine): ChildSpec => {
 
 /** A group with everything below it. Its pools become groups of their own. */
 export const supervisorOf = (checked: CheckedLine & { readonly kind: 'group' }): SupervisorSpec => {
-  const { strategy, intensity, autoShutdown, backoff, decider } = checked.settings;
+  const { strategy, intensity, autoShutdown, backoff, concurrency, decider } = checked.settings;
   const { restart, significant, start, at } = checked.settings;
   return {
     kind: 'supervisor',
@@ -48,6 +48,7 @@ export const supervisorOf = (checked: CheckedLine & { readonly kind: 'group' }):
     intensity,
     autoShutdown,
     backoff,
+    ...(concurrency === undefined ? {} : { concurrency }),
     ...(decider === undefined ? {} : { decider }),
     ...(restart === undefined ? {} : { restart }),
     ...(significant === undefined ? {} : { significant }),

@@ -10,7 +10,9 @@ export type ActorSettings = z.output<typeof actorLine>;
 
 /** The root has no supervisor, so it lacks the settings for its own restart. */
 export type GroupSettings = z.output<typeof superviseSection> &
-  Partial<Pick<z.output<typeof groupLine>, 'name' | 'restart' | 'significant' | 'start'>>;
+  Partial<
+    Pick<z.output<typeof groupLine>, 'name' | 'concurrency' | 'restart' | 'significant' | 'start'>
+  >;
 
 /** A line of the tree whose settings have passed their schemas. */
 export type CheckedLine =

@@ -1,58 +1,23 @@
-/** Restarts that cross stops, crashes and the ends of threads. Each test holds an actor at the point where the race happens. */
-import { setEnvironmentData } from 'node:worker_threads';
 import { afterEach, expect, test } from 'vitest';
-import { at } from '#runtime/actor.ts';
-import type { ActorSpec } from '#runtime/spec.ts';
-import { actor, supervisor, type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
+import { actor, supervisor, testSystem, until } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
+import { FULL, GO, gated, SLOW, wordOf } from './fixtures/gated.ts';
 import {
-  FULL,
-  type Gate,
-  GO,
-  gated,
-  HOLD,
-  HOLDING,
-  SLOW,
-  WORDS,
-  wordOf,
-} from './fixtures/gated.ts';
+  begin,
+  crashes,
+  hold,
+  host,
+  line,
+  opened,
+  order,
+  orders,
+  settled,
+  system,
+  to,
+} from './gates.ts';
 import { numbersOf } from './scripts.ts';
 
-let system: TestSystem;
-let orders: Int32Array;
 afterEach(async () => void (await system.end()));
-
-const begin = async (...given: Parameters<typeof testSystem>): Promise<void> => {
-  orders = new Int32Array(new SharedArrayBuffer(WORDS * 4));
-  setEnvironmentData('gated', orders);
-  system = await testSystem(...given);
-};
-const line = (name: string, more: Partial<ActorSpec> = {}) =>
-  actor(name, fixture('gated'), { actor: 'gated', thread: '.h', ...more });
-const host = (more: Partial<ActorSpec> = {}) => line('h', { thread: 'own', ...more });
-const to = (path: string) => at(gated, `.${path}`);
-
-const order = (path: string, gate: Gate, what: number): void => {
-  Atomics.store(orders, wordOf(path, gate), what);
-  Atomics.notify(orders, wordOf(path, gate));
-};
-/** Calls `act`, and resolves when that has brought the actor to the gate. */
-const hold = async (path: string, gate: Gate, act: () => unknown): Promise<void> => {
-  order(path, gate, HOLD);
-  act();
-  await until(() => Atomics.load(orders, wordOf(path, gate)) === HOLDING);
-};
-const crashes = () =>
-  system.seen.flatMap((e) => (e.kind === 'crash' ? `${e.crash.path} ${e.crash.reason}` : []));
-const opened = (path: string): number => numbersOf(system, path)?.counters.opened ?? 0;
-/** Resolves when all actors run and this one has started so often, or when the system is stopping. */
-const settled = (path: string, starts: number) =>
-  until(() => {
-    if (system.seen.some(({ kind }) => kind === 'phase')) return true;
-    const signals = system.seen.filter((e) => e.kind === 'signal' && e.path === path);
-    const { actors } = system.metrics();
-    return signals.length >= starts && actors.every(({ state }) => state === 'running');
-  });
 
 test('a group restarts without the child that was being stopped when its sibling crashed', async () => {
   await begin([host(), supervisor('g', [line('a'), line('b')], 'one_for_all')]);

@@ -67,6 +67,17 @@ test('strategy, back-off, auto-shutdown and restart of a group reach its supervi
   });
 });
 
+test('the concurrency of a group and of a pool reaches their supervisors', async () => {
+  const lines = `  children:
+    - name: group
+      concurrency: 3
+      children:
+        - { name: bus, actor: bus, pool: { size: 2, concurrency: 2 } }
+`;
+  const { root } = spec(await topology('', lines));
+  expect(root.children).toMatchObject([{ concurrency: 3, children: [{ concurrency: 2 }] }]);
+});
+
 test('an actor that is significant and permanent is refused with its remedy', async () => {
   const line = '  children:\n    - { name: bus, actor: bus, significant: true }\n';
   expect(await problems(line)).toEqual([
