@@ -4,7 +4,3 @@
  */
 export const backlogBytesMax = (offHeapMb = Number.POSITIVE_INFINITY): number =>
   0.7 * offHeapMb * 2 ** 20;
-
-/** How many bytes the copies of a thread's outgoing messages may take (snapshots.ts). */
-export const snapshotBytesMax = (offHeapMb = Number.POSITIVE_INFINITY): number =>
-  0.25 * offHeapMb * 2 ** 20;

@@ -79,13 +79,13 @@ export class Deliveries {
     // A delivery that is rejected, here or for its values, does not use up its number, so the core can retry it.
     if (channel.items.length === UNCONFIRMED_MAX)
       return this.settle(resume, trace, err('too-many'));
-    const { message: copy, copiedBytes } = this.mailbox.snapshots.take(
+    const { message: copy, copies } = this.mailbox.snapshots.take(
       route.lane,
       route.protocol,
       message,
     );
     channel.last = n;
-    channel.items.push({ n, message: this.host.pool.detached(copy), copiedBytes, resume, trace });
+    channel.items.push({ n, message: this.host.pool.detached(copy), copies, resume, trace });
     this.pending++;
     this.send(channel);
   }

@@ -55,11 +55,11 @@ export class HeldMessages {
   /** Throws for a message that does not fit its layout, as writing it would. */
   push({ lane, route, protocol, message: given, ask, to }: Entry): void {
     const { out, snapshots } = this.mailbox;
-    const { message, copiedBytes } = snapshots.take(lane, protocol, given, to);
+    const { message, copies } = snapshots.take(lane, protocol, given, to);
     if (this.length === 0) this.sinceMs = performance.now();
     const { deadline, span1 } = out;
     const trace = out.trace();
-    const held = { lane, route, protocol, message, copiedBytes, ask, to, deadline, trace, span1 };
+    const held = { lane, route, protocol, message, copies, ask, to, deadline, trace, span1 };
     this.items.push(held);
     this.length++;
     this.host.touch(lane);

@@ -12,6 +12,7 @@ import type { ActorContext } from './actor-context.ts';
 import type { Evacuated } from './evacuated-tells.ts';
 import type { ProgramQuestions } from './program-questions.ts';
 import type { Publishable } from './receipts.ts';
+import type { SnapshotBudget } from './snapshot-budget.ts';
 
 /** Identifies a question for both sides. */
 export type Question = {
@@ -30,8 +31,7 @@ export type Host = {
   /** How many messages the flight recorder of each actor keeps. */
   readonly flightMessages: number;
   readonly evacuated: Evacuated;
-  /** The memory that copies of outgoing messages take on this thread, and its limit. */
-  readonly snapshots: { bytes: number; readonly bytesMax: number };
+  readonly snapshots: SnapshotBudget;
   /** Marks a lane or a confirmation as having writes that other threads cannot see yet. They are published with the next batch. */
   touch(what: Publishable): void;
   /**

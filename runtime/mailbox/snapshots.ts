@@ -11,24 +11,33 @@ import type { Host } from './host.ts';
 import { LARGE_BYTES } from './message-size.ts';
 import { warnOnce } from './misuse.ts';
 
-/** `copiedBytes` must be released when the message no longer waits. */
-export type Snapshot<M extends object> = { readonly message: M; readonly copiedBytes: number };
+/** The copy of one field, and the number of waiting messages that contain it. */
+type Copy = { bytes: Uint8Array; users: number };
+
+/** It must be released when the message no longer waits. */
+export type Snapshot<M extends object> = {
+  readonly message: M;
+  readonly copies: readonly Copy[] | undefined;
+};
 
 /** Large values leave the rest of the budget to small ones, so that one backlog of uploads does not affect a whole thread. */
 const LARGE_PART = 0.9;
+const RELEASED = new Uint8Array(0);
 
 const UNCOPIED =
-  'waiting messages exceed a quarter of offHeapMb, so their lists, structs and bytes are no longer copied: ' +
-  'do not change them after sending, or raise offHeapMb';
+  'too many messages are waiting, so their lists, structs and bytes are no longer copied: ' +
+  'do not change them after sending, or raise offHeapMb and memoryMb';
 
 export class Snapshots implements Copier {
+  /** This actor's part of the thread's budget. */
+  readonly used = { bytes: 0, count: 0 };
   private readonly mailbox: ActorContext;
   private readonly host: Host;
   private readonly isNeeded: boolean;
-  /** This actor's part of the thread's budget. */
-  used = 0;
-  /** The copies of large arrays. One that is sent to several actors is copied once, and so also takes only one slab. */
-  private copies: WeakMap<Uint8Array, Uint8Array> | undefined;
+  /** The copies for the message that is being taken. */
+  private taken: Copy[] | undefined;
+  /** The newest copy of each large value. One that is sent to several actors is kept once, and takes one slab if it is `shared`. */
+  private readonly newest = new WeakMap<object, Copy>();
 
   constructor(mailbox: ActorContext, host: Host, isNeeded: boolean) {
     this.mailbox = mailbox;
@@ -38,52 +47,67 @@ export class Snapshots implements Copier {
 
   /** Throws as writing the message would. `to` is given for an answer. */
   take<M extends object>(lane: Lane, by: Protocol, given: M, to?: ReplyTo<unknown>): Snapshot<M> {
-    if (!this.isNeeded) return { message: given, copiedBytes: 0 };
-    const before = this.used;
-    const message = by.snapshot(lane, given, this, to?.kind);
-    return { message, copiedBytes: this.used - before };
+    const message = this.isNeeded ? by.snapshot(lane, given, this, to?.kind) : given;
+    const copies = this.taken;
+    this.taken = undefined;
+    return { message, copies };
   }
 
-  release({ copiedBytes }: Snapshot<object>): void {
-    if (copiedBytes > 0 && !this.mailbox.closed) this.giveBack(copiedBytes);
+  release({ copies }: Snapshot<object>): void {
+    if (copies === undefined || this.mailbox.closed) return;
+    for (const copy of copies) {
+      if (--copy.users > 0) continue;
+      this.charge(-copy.bytes.length, -1);
+      copy.bytes = RELEASED;
+    }
   }
 
   close(): void {
-    this.giveBack(this.used);
+    this.charge(-this.used.bytes, -this.used.count);
   }
 
   bytes(value: Uint8Array): Uint8Array {
     if (!(value instanceof Uint8Array)) return value;
-    if (value.length < LARGE_BYTES) return this.admits(value) ? new Uint8Array(value) : value;
     // A view of a slab does not change, and is copied only if it has to outlive its step (`SlabPool.detached`).
-    if (value.buffer === this.host.pool.memory.buffer || !this.admits(value)) return value;
-    this.copies ??= new WeakMap();
-    const known = this.copies.get(value);
-    if (known !== undefined && Buffer.compare(known, value) === 0) return known;
-    const copy = new Uint8Array(value);
-    this.copies.set(value, copy);
-    return copy;
+    if (value.length >= LARGE_BYTES && value.buffer === this.host.pool.memory.buffer) return value;
+    return this.keep(value, value) ?? value;
   }
 
-  nested(value: unknown, bytes: Uint8Array): unknown {
-    return this.admits(bytes) ? new Encoded(bytes) : value;
+  nested(value: unknown, encoded: Uint8Array): unknown {
+    if (typeof value !== 'object' || value === null) return value;
+    const bytes = this.keep(value, encoded);
+    return bytes === undefined ? value : new Encoded(bytes);
+  }
+
+  /** `content` is the value itself, or its encoding, which nobody else holds. Returns undefined if the budget is used up. */
+  private keep(value: object, content: Uint8Array): Uint8Array | undefined {
+    const isLarge = content.length >= LARGE_BYTES;
+    let copy = isLarge ? this.newest.get(value) : undefined;
+    if (copy === undefined || Buffer.compare(copy.bytes, content) !== 0) {
+      if (!this.admits(content.length, isLarge)) return undefined;
+      copy = { bytes: content === value ? new Uint8Array(content) : content, users: 0 };
+      this.charge(content.length, 1);
+      if (isLarge) this.newest.set(value, copy);
+    }
+    copy.users++;
+    if (this.taken === undefined) this.taken = [copy];
+    else this.taken.push(copy);
+    return copy.bytes;
   }
 
   /** The originals may stay alive, and the watchdog does not count the copies, so they need a limit of their own. */
-  private admits({ length }: Uint8Array): boolean {
-    const budget = this.host.snapshots;
-    if (budget.bytes + length > budget.bytesMax * (length < LARGE_BYTES ? 1 : LARGE_PART)) {
-      warnOnce(this.host, this.mailbox, UNCOPIED);
-      return false;
-    }
-    budget.bytes += length;
-    this.used += length;
-    return true;
+  private admits(length: number, isLarge: boolean): boolean {
+    const { bytes, bytesMax, count, countMax } = this.host.snapshots;
+    if (count < countMax && bytes + length <= bytesMax * (isLarge ? LARGE_PART : 1)) return true;
+    warnOnce(this.host, this.mailbox, UNCOPIED);
+    return false;
   }
 
-  private giveBack(bytes: number): void {
-    this.host.snapshots.bytes -= bytes;
-    this.used -= bytes;
-    this.copies = undefined;
+  private charge(bytes: number, count: number): void {
+    const { snapshots } = this.host;
+    snapshots.bytes += bytes;
+    snapshots.count += count;
+    this.used.bytes += bytes;
+    this.used.count += count;
   }
 }

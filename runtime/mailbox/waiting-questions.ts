@@ -39,7 +39,7 @@ export class WaitingQuestions {
   }
 
   /** Returns false when too many wait already. */
-  add({ entry, message, copiedBytes }: WaitingQuestion): boolean {
+  add({ entry, message, copies }: WaitingQuestion): boolean {
     const { route, key } = entry;
     const list = this.byReceiver.get(route.target) ?? {
       first: undefined,
@@ -48,7 +48,7 @@ export class WaitingQuestions {
     };
     const bytes = bytesOf(message);
     if (list.length >= route.lane!.depthMax || this.bytes + bytes > WAITING_BYTES_MAX) return false;
-    const link: Link = { entry, message, copiedBytes, bytes, previous: list.last, next: undefined };
+    const link: Link = { entry, message, copies, bytes, previous: list.last, next: undefined };
     if (list.last === undefined) list.first = link;
     else list.last.next = link;
     list.last = link;

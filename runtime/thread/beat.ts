@@ -4,7 +4,7 @@ import { isChoked } from '#native/lanes/choking.ts';
 import type { Lane } from '#native/lanes/lane.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Beat } from '../system/thread.ts';
-import { ownHeap } from './quiet-garbage.ts';
+import { afterCollecting } from './quiet-garbage.ts';
 
 /** Any actor may free a slab, so a wait for one is blamed on the receiver only after this long. */
 const SLAB_WAIT_MS = 10_000;
@@ -28,7 +28,7 @@ export const beatOf = (open: readonly Mailbox[], sentMs: number, longestMs: numb
   return {
     lagMs: Math.max(0, monotonicMs() - sentMs, longestMs),
     ...{ heapBytes, arrayBufferBytes },
-    copiedBytes: open.reduce((n, m) => n + m.snapshots.used, 0),
+    copiedBytes: open.reduce((n, m) => n + m.snapshots.used.bytes, 0),
     suspended: open.flatMap(suspensionOf),
     openAsks: open.reduce((n, m) => n + m.asking.open, 0),
   };
@@ -42,5 +42,5 @@ export const withoutGarbage = (
   const beat = measure();
   if (beat.arrayBufferBytes - beat.copiedBytes! <= offHeapMb * 2 ** 20) return beat;
   // A Node without the inspector cannot collect on request, and the first figure stands.
-  return ownHeap.collect().then(measure, () => beat);
+  return afterCollecting(measure).catch(() => beat);
 };

@@ -10,10 +10,11 @@ import { type Crash, TELLS_UNHANDLED } from '../events.ts';
 import { type Dump, dumpOf } from '../flight/report.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import { isOpen, openAsksOf } from '../mailbox/asks.ts';
-import { backlogBytesMax, snapshotBytesMax } from '../mailbox/backlog-limit.ts';
+import { backlogBytesMax } from '../mailbox/backlog-limit.ts';
 import { Evacuated } from '../mailbox/evacuated-tells.ts';
 import type { Host } from '../mailbox/host.ts';
 import { PROGRAM, ProgramQuestions } from '../mailbox/program-questions.ts';
+import { snapshotBudget } from '../mailbox/snapshot-budget.ts';
 import { undeclaredCheck } from '../mailbox/undeclared.ts';
 import { errorTexts, thrownText } from '../system/as-error.ts';
 import type { ActorPlace } from '../system/directory.ts';
@@ -220,7 +221,7 @@ export const hostOf = (
   return {
     ...{ pool, sight, program, flightMessages, dead, log },
     evacuated: new Evacuated(backlogBytesMax(offHeapMb)),
-    snapshots: { bytes: 0, bytesMax: snapshotBytesMax(offHeapMb) },
+    snapshots: snapshotBudget(offHeapMb),
     tree: outside.tree,
     touch: (what) => shell().touch(what),
     soon: () => shell().soon(),

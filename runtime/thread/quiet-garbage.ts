@@ -22,23 +22,27 @@ export type Heap = {
   readonly collect: () => Promise<void>;
 };
 
+/** Collects this thread's garbage, and calls `measure` before steps make more. */
+export const afterCollecting = async <T>(measure: () => T): Promise<T> => {
+  // `gc()` would need a flag, and while any flag differs, V8 refuses the cached code in every new thread.
+  const session = new (process.getBuiltinModule('node:inspector/promises').Session)();
+  session.connect();
+  try {
+    await session.post('HeapProfiler.collectGarbage');
+    return measure();
+  } finally {
+    // V8 holds a lock while it answers, and disconnecting needs the same lock.
+    await new Promise(setImmediate);
+    session.disconnect();
+  }
+};
+
 export const ownHeap: Heap = {
   oldBytes: () =>
     getHeapSpaceStatistics()
       .filter(({ space_name: name }) => !name.startsWith('new_'))
       .reduce((sum, { space_used_size: bytes }) => sum + bytes, 0),
-  // `gc()` would need a flag, and while any flag differs, V8 refuses the cached code in every new thread.
-  collect: async () => {
-    const session = new (process.getBuiltinModule('node:inspector/promises').Session)();
-    session.connect();
-    try {
-      await session.post('HeapProfiler.collectGarbage');
-    } finally {
-      // V8 holds a lock while it answers, and disconnecting needs the same lock.
-      await new Promise(setImmediate);
-      session.disconnect();
-    }
-  },
+  collect: () => afterCollecting(() => {}),
 };
 
 /** Returns a function that looks at the heap, and collects if it has grown while V8 has left it alone. */

@@ -1,6 +1,8 @@
 /** A receiver gets what the sender passed to `fx`, however long the message waits and whatever the sender changes afterwards. */
 import { expect, onTestFinished, test } from 'vitest';
-import { at, startSystem } from '#runtime/library.ts';
+import { compile } from '#native/lanes/layout.ts';
+import { at, blob, list, optional, startSystem, str, u32 } from '#runtime/library.ts';
+import { Snapshots } from '#runtime/mailbox/snapshots.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from './driver.ts';
@@ -64,4 +66,33 @@ test('copies stay within a quarter of offHeapMb, the log says so, and a crash fr
   await until(async () => (await copied()) === 0);
   await system.stop();
   expect(warnings.filter((text) => text.includes('no longer copied'))).toHaveLength(1);
+});
+
+const budgeted = (countMax: number) => {
+  const budget = { bytes: 0, count: 0, bytesMax: 1 << 20, countMax };
+  const host = { snapshots: budget, pool: { memory: {} }, log: () => {} };
+  const snapshots = new Snapshots({} as never, host as never, true);
+  const protocol = compile({
+    m: { data: blob, items: list(u32), a: optional(str), b: optional(str) },
+  });
+  const take = (data: Uint8Array, items: number[]) =>
+    snapshots.take({} as never, protocol, { kind: 'm', data, items, a: 'text' });
+  return { budget, snapshots, take };
+};
+
+test('large values of a broadcast count once, until their last message has left, and plain values never', () => {
+  const { budget, snapshots, take } = budgeted(1000);
+  const [data, items] = [new Uint8Array(2000), Array<number>(499).fill(1)];
+  for (const one of Array.from({ length: 32 }, () => take(data, items))) {
+    expect(budget).toMatchObject({ bytes: 4000, count: 2 });
+    snapshots.release(one);
+  }
+  expect(budget).toMatchObject({ bytes: 0, count: 0 });
+  expect(take(data, items).message.data).toEqual(data);
+});
+
+test('tiny copies are limited in number, because each takes far more of the heap than its bytes', () => {
+  const { budget, take } = budgeted(10);
+  for (let k = 0; k < 20; k++) take(new Uint8Array(1), []);
+  expect(budget.count).toBe(10);
 });

@@ -20,7 +20,7 @@ test('questions leave in order for each receiver, whichever are given up or expi
       if (what === 'add') {
         const entry = { slot, key, dueMs, route: { target, lane } } as OpenAsk;
         const hasRoom = waitingFor(target).length < lane.depthMax;
-        expect(queue.add({ entry, message: { kind: 'who' }, copiedBytes: 0 })).toBe(hasRoom);
+        expect(queue.add({ entry, message: { kind: 'who' }, copies: undefined })).toBe(hasRoom);
         if (hasRoom) model.push(entry);
       } else if (what === 'send') {
         const sent: OpenAsk[] = [];
