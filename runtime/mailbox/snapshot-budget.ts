@@ -1,5 +1,4 @@
 /** The memory that the copies of a thread's outgoing messages take, and may take (snapshots.ts). */
-import { resourceLimits } from 'node:worker_threads';
 
 export type SnapshotBudget = {
   bytes: number;
@@ -10,10 +9,15 @@ export type SnapshotBudget = {
 
 /** The objects of one copy take about 400 bytes of the heap, so this many take a tenth of each MiB. */
 const COPIES_PER_MB = 256;
+/** V8's own limit on most machines. */
+const HEAP_MB = 4096;
 
-export const snapshotBudget = (offHeapMb = Number.POSITIVE_INFINITY): SnapshotBudget => ({
+export const snapshotBudget = (
+  offHeapMb = Number.POSITIVE_INFINITY,
+  memoryMb = HEAP_MB,
+): SnapshotBudget => ({
   bytes: 0,
   count: 0,
   bytesMax: 0.25 * offHeapMb * 2 ** 20,
-  countMax: COPIES_PER_MB * (resourceLimits.maxOldGenerationSizeMb ?? Number.POSITIVE_INFINITY),
+  countMax: COPIES_PER_MB * memoryMb,
 });

@@ -378,7 +378,7 @@ export class Population {
   }
 
   private setupOf(thread: number): ThreadSetup {
-    const { node, nodes, offHeapMb, spinUs = SPIN_US } = this.spec;
+    const { node, nodes, offHeapMb, memoryMb, spinUs = SPIN_US } = this.spec;
     return {
       ...this.memory,
       thread,
@@ -386,7 +386,7 @@ export class Population {
       flightMessages: this.spec.flightMessages ?? FLIGHT_MESSAGES,
       seed: [...crypto.getRandomValues(new Int32Array(4))] as unknown as Seed,
       cores: availableParallelism(),
-      ...{ node, nodes, offHeapMb, spinUs },
+      ...{ node, nodes, offHeapMb, memoryMb, spinUs },
       places: this.census.places,
       nice: Math.min(NICE_MAX, ...this.residents(thread).map(({ spec }) => spec.nice ?? 0)),
       laneWords: (this.spec.lanes ?? LANE_DEFAULTS).words,

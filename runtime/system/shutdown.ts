@@ -145,7 +145,7 @@ const warnOfLate = ({ members }: Population, { late }: Course, on: ShutdownListe
     late.has(path) ? (pool === undefined ? (origin ?? []) : path) : [],
   );
   for (const [path, { length }] of Map.groupBy(new Set(children), parentOf)) {
-    const text = `${length} children did not finish before the shutdown: raise the concurrency of their group or pool, or the time of their phase`;
+    const text = `${length} children were cut short by the shutdown: run them in a group or pool with more concurrency, or give them more time`;
     if (length > 1)
       on.report({ kind: 'log', path, level: 'warn', text, fields: {}, atMs: unixMs() });
   }

@@ -90,6 +90,7 @@ export type ThreadSetup = {
   readonly sight: SightMemory;
   readonly flightMessages: number;
   readonly offHeapMb?: number | undefined;
+  readonly memoryMb?: number | undefined;
   /** See ActorSpec. */
   readonly nice: number;
   /** By index. It changes when actors come and go at run time. */
@@ -307,4 +308,6 @@ export type Outside = {
   readonly main: MainControl;
   readonly post: (event: ThreadEvent) => void;
   readonly exit: () => void;
+  /** Collects the garbage of a real thread, and then calls `measure`. */
+  readonly afterCollecting?: (measure: () => Beat) => Promise<Beat>;
 };

@@ -3,8 +3,7 @@ import { monotonicMs } from '#native/clock.ts';
 import { isChoked } from '#native/lanes/choking.ts';
 import type { Lane } from '#native/lanes/lane.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
-import type { Beat } from '../system/thread.ts';
-import { afterCollecting } from './quiet-garbage.ts';
+import type { Beat, Outside } from '../system/thread.ts';
 
 /** Any actor may free a slab, so a wait for one is blamed on the receiver only after this long. */
 const SLAB_WAIT_MS = 10_000;
@@ -37,10 +36,11 @@ export const beatOf = (open: readonly Mailbox[], sentMs: number, longestMs: numb
 /** A thread above `offHeapMb` is terminated, so it first collects its garbage, such as the copies of messages that have left. */
 export const withoutGarbage = (
   measure: () => Beat,
+  afterCollecting: Outside['afterCollecting'],
   offHeapMb = Number.POSITIVE_INFINITY,
 ): Beat | Promise<Beat> => {
   const beat = measure();
   if (beat.arrayBufferBytes - beat.copiedBytes! <= offHeapMb * 2 ** 20) return beat;
   // A Node without the inspector cannot collect on request, and the first figure stands.
-  return afterCollecting(measure).catch(() => beat);
+  return afterCollecting?.(measure).catch(() => beat) ?? beat;
 };

@@ -195,18 +195,15 @@ const questionsIn = (openAsks: SharedArrayBuffer): ((from: number, ask: number) 
   };
 };
 
+type Setup = Pick<ThreadSetup, 'seed' | 'openAsks' | 'offHeapMb' | 'memoryMb'> & {
+  readonly places: readonly ActorPlace[];
+};
+
 /** `shell` is a getter, because the shell is created after the host. */
 export const hostOf = (
   shell: () => Shell,
   machine: Machine & Pick<Host, 'sight' | 'flightMessages'>,
-  {
-    places,
-    seed,
-    openAsks,
-    offHeapMb,
-  }: Pick<ThreadSetup, 'seed' | 'openAsks' | 'offHeapMb'> & {
-    readonly places: readonly ActorPlace[];
-  },
+  { places, seed, openAsks, offHeapMb, memoryMb }: Setup,
   outside: {
     readonly post: (event: ThreadEvent) => void;
     readonly fallen: (actor: ActorContext, fall: Fall) => void;
@@ -221,7 +218,7 @@ export const hostOf = (
   return {
     ...{ pool, sight, program, flightMessages, dead, log },
     evacuated: new Evacuated(backlogBytesMax(offHeapMb)),
-    snapshots: snapshotBudget(offHeapMb),
+    snapshots: snapshotBudget(offHeapMb, memoryMb),
     tree: outside.tree,
     touch: (what) => shell().touch(what),
     soon: () => shell().soon(),

@@ -12,7 +12,7 @@ import { loadAll, preload, sendingsOfAll } from './loading.ts';
 import { outputFlusher } from './output.ts';
 import { marked } from './posts.ts';
 import { serveProgramPort } from './program-port.ts';
-import { keepCollecting } from './quiet-garbage.ts';
+import { afterCollecting, keepCollecting } from './quiet-garbage.ts';
 import { Residence } from './residence.ts';
 
 /** Node keeps a copy of all cached code that a thread has read until the cache is flushed. After this long, loading is over. */
@@ -50,6 +50,7 @@ parentPort!.once('message', (setup: ThreadSetup) => {
       parentPort!.postMessage(marked(event));
     },
     exit: () => process.exit(1),
+    afterCollecting,
   });
   const calls = endpoint(control);
   const postMessage: Endpoint['postMessage'] = (answer, transfer) => {

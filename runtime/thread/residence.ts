@@ -208,7 +208,7 @@ export class Residence implements ThreadControl {
     this.host.evacuated.forgetEnded((actor) => this.host.gone(actor) && !this.mailboxes.has(actor));
     const longestMs = this.shell.takeLongestMs();
     const measure = (): Beat => beatOf([...this.mailboxes.values()], sentMs, longestMs);
-    return withoutGarbage(measure, this.setup.offHeapMb);
+    return withoutGarbage(measure, this.outside.afterCollecting, this.setup.offHeapMb);
   }
 
   tap(specs: readonly TapSpec[]): void {
