@@ -6,6 +6,7 @@
  */
 
 import { monotonicMs } from '#native/clock.ts';
+import { exceedsOffHeap } from '../thread/beat.ts';
 import { withDeadline } from '../thread/port.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
@@ -232,15 +233,10 @@ class Pulse {
     watched.asking = false;
   }
 
-  private weigh(thread: Thread, { arrayBufferBytes, copiedBytes = 0 }: Beat): void {
+  private weigh(thread: Thread, beat: Beat): void {
     const { offHeapMb } = this.limits;
-    if (
-      offHeapMb === undefined ||
-      arrayBufferBytes - copiedBytes <= offHeapMb * MIB ||
-      !thread.alive()
-    )
-      return;
-    const holds = Math.round(arrayBufferBytes / MIB);
+    if (!exceedsOffHeap(beat, offHeapMb) || !thread.alive()) return;
+    const holds = Math.round(beat.arrayBufferBytes / MIB);
     this.faulty(thread, `holds ${holds} MiB outside its heap, above its limit of ${offHeapMb}`);
   }
 

@@ -33,14 +33,19 @@ export const beatOf = (open: readonly Mailbox[], sentMs: number, longestMs: numb
   };
 };
 
+export const exceedsOffHeap = (
+  { arrayBufferBytes, copiedBytes = 0 }: Beat,
+  offHeapMb: number | undefined,
+): boolean => offHeapMb !== undefined && arrayBufferBytes - copiedBytes > offHeapMb * 2 ** 20;
+
 /** A thread above `offHeapMb` is terminated, so it first collects its garbage, such as the copies of messages that have left. */
 export const withoutGarbage = (
   measure: () => Beat,
   afterCollecting: Outside['afterCollecting'],
-  offHeapMb = Number.POSITIVE_INFINITY,
+  offHeapMb: number | undefined,
 ): Beat | Promise<Beat> => {
   const beat = measure();
-  if (beat.arrayBufferBytes - beat.copiedBytes! <= offHeapMb * 2 ** 20) return beat;
+  if (!exceedsOffHeap(beat, offHeapMb)) return beat;
   // A Node without the inspector cannot collect on request, and the first figure stands.
   return afterCollecting?.(measure).catch(() => beat) ?? beat;
 };
