@@ -7,7 +7,7 @@ const VIEW = '/api/v1/dashboard/overview';
 const AGAIN_MS = 2000;
 
 export type Crowd = {
-  readonly answers: { readonly served: number; readonly refused: number };
+  readonly served: () => number;
   readonly end: () => Promise<void>;
 };
 
@@ -22,23 +22,23 @@ const statusOf = (port: number): Promise<number | undefined> =>
 /** So many call at the same time, and again a while after each answer; every fourth never finishes its request. */
 export const crowd = (port: number, clients: number): Crowd => {
   let isOver = false;
-  const answers = { served: 0, refused: 0 };
+  let served = 0;
   const slow = Array.from({ length: clients / 4 }, () =>
     connect(port, '127.0.0.1')
-      .on('error', () => answers.refused++)
+      .on('error', () => undefined) // The API may disconnect them.
       .on('connect', function begin(this: Socket) {
         this.write(`GET ${VIEW} HTTP/1.1\r\nHost: loc`);
       }),
   );
   const ask = async (): Promise<void> => {
     while (!isOver) {
-      answers[(await statusOf(port)) === 200 ? 'served' : 'refused']++;
+      if ((await statusOf(port)) === 200) served++;
       await pause(AGAIN_MS);
     }
   };
   const quick = Promise.all(Array.from({ length: (clients * 3) / 4 }, ask));
   return {
-    answers,
+    served: () => served,
     end: async () => {
       isOver = true;
       for (const socket of slow) socket.destroy();
