@@ -1,6 +1,6 @@
 /**
  * Decodes fetch responses in place of kafkajs, which verifies no checksum, sets no limit on what they decompress to, overflows the stack
- * on a batch of very many records, and fails a whole response for one batch that is too large. Importing this module is enough.
+ * on a batch of very many records, and fails a whole response for one batch that is too large.
  */
 import type { FetchedMessage, FetchedPartition } from 'kafkajs/src/broker/index.js';
 import Decoder from 'kafkajs/src/protocol/decoder.js';
@@ -115,18 +115,16 @@ const responseOf = async (bytes: Buffer, version: number, positions: Positions) 
   return { clientSideThrottleTime: version >= SINCE.ownThrottle ? throttleMs : 0, responses };
 };
 
-const exchangeOf = Fetch.protocol;
-
-Fetch.protocol = ({ version }) => {
-  const exchange = exchangeOf({ version });
-  if (version < SINCE.batches) return exchange;
-  return (asked) => {
-    const given = exchange(asked);
-    // A user's actor may have its own client on this thread, which needs the fields that are left out here and must skip nothing.
-    const partitions = asked.topics[0]?.partitions ?? [];
-    if (partitions[0]?.isOurs !== true) return given;
-    const positions = new Map(partitions.map((one) => [one.partition, Number(one.fetchOffset)]));
-    const decode = (bytes: Buffer) => responseOf(bytes, version, positions);
-    return { ...given, response: { ...given.response, decode } };
-  };
+export const CHECKED_FETCH: typeof Fetch = {
+  ...Fetch,
+  protocol:
+    ({ version }) =>
+    (asked) => {
+      const given = Fetch.protocol({ version })(asked);
+      if (version < SINCE.batches) return given;
+      const partitions = asked.topics[0]?.partitions ?? [];
+      const positions = new Map(partitions.map((one) => [one.partition, Number(one.fetchOffset)]));
+      const decode = (bytes: Buffer) => responseOf(bytes, version, positions);
+      return { ...given, response: { ...given.response, decode } };
+    },
 };

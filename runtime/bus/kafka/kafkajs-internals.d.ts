@@ -3,6 +3,8 @@
  * broker. The version is pinned. Offsets are decimal texts, as in the library.
  */
 declare module 'kafkajs/src/broker/index.js' {
+  import type Connection from 'kafkajs/src/network/connection.js';
+
   export type Partitioned<P> = {
     readonly topic: string;
     readonly partitions: readonly P[];
@@ -87,8 +89,6 @@ declare module 'kafkajs/src/broker/index.js' {
         readonly partition: number;
         readonly fetchOffset: string;
         readonly maxBytes: number;
-        /** Has batches.ts decode the response. It stands here because kafkajs passes on no other object of a request unchanged. */
-        readonly isOurs: true;
       }>[];
     }): Promise<{
       readonly responses: readonly {
@@ -149,14 +149,18 @@ declare module 'kafkajs/src/broker/index.js' {
       }[];
     }>;
   };
-  export default class ConnectingBroker {
+  /** What mends.ts changes of a broker. */
+  export type BrokerInternals = {
+    readonly connectionPool: { readonly pool: readonly Connection[] };
+    /** Picks the newest version of a request that the broker knows. */
+    lookupRequest: (apiKey: number, definition: object) => unknown;
     /** Opens a connection, asks for the versions of the protocol, and logs in. */
     connect(): Promise<void>;
-  }
+  };
 }
 
 declare module 'kafkajs/src/cluster/brokerPool.js' {
-  import type { Broker, TopicMetadata } from 'kafkajs/src/broker/index.js';
+  import type { Broker, BrokerInternals, TopicMetadata } from 'kafkajs/src/broker/index.js';
 
   export default class BrokerPool {
     constructor(options: {
@@ -167,6 +171,7 @@ declare module 'kafkajs/src/cluster/brokerPool.js' {
       readonly authenticationTimeout: number;
       readonly metadataMaxAge: number;
     });
+    createBroker: (options: object) => BrokerInternals;
     readonly metadata: {
       readonly controllerId: number;
       readonly topicMetadata: readonly TopicMetadata[];
@@ -332,7 +337,7 @@ declare module 'kafkajs/src/protocol/recordBatch/crc32C/crc32C.js' {
 }
 
 declare module 'kafkajs/src/protocol/requests/fetch/index.js' {
-  type Part = { readonly partition: number; readonly fetchOffset: string; readonly isOurs?: true };
+  type Part = { readonly partition: number; readonly fetchOffset: string };
   type Asked = { readonly topics: readonly { readonly partitions: readonly Part[] }[] };
   const definition: {
     protocol: (given: { readonly version: number }) => (asked: Asked) => {

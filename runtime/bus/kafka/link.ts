@@ -2,13 +2,12 @@
  * The connections to the brokers of a cluster, and what is known of it: which broker leads a partition, and which one
  * coordinates a consumer group. Failed requests are hardly repeated here, because callers have deadlines and ask again.
  */
-import './batches.ts';
 import type { Broker } from 'kafkajs/src/broker/index.js';
 import BrokerPool from 'kafkajs/src/cluster/brokerPool.js';
 import buildConnections from 'kafkajs/src/cluster/connectionPoolBuilder.js';
 import { createLogger } from 'kafkajs/src/loggers/index.js';
 import { kafkaTypeOf, NO_LEADER } from './faults.ts';
-import { THROTTLED_EVENT } from './mends.ts';
+import { mendPool, THROTTLED_EVENT } from './mends.ts';
 import { openQuota, type Quota } from './quota.ts';
 import { withIpv6Seeds } from './seeds.ts';
 import type { KafkaSettings, Sasl } from './settings.ts';
@@ -154,7 +153,7 @@ const placesOf = (
 export const openLink = (settings: KafkaSettings): Link => {
   const sockets = openSockets(settings);
   const quota = openQuota(settings);
-  const pool = poolOf(settings, sockets, quota);
+  const pool = mendPool(poolOf(settings, sockets, quota));
   const turn = inTurn();
   const { known, place, doubt } = placesOf(pool, turn, settings);
   const coordinators = new Map<string, number>();

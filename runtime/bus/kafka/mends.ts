@@ -1,5 +1,5 @@
 /**
- * Corrects faults of kafkajs 2.2.4. Importing this module is enough.
+ * Corrects faults of kafkajs 2.2.4. Only the driver's own objects are changed, because a user's actor may have its own client on this thread.
  *
  * - On Node 24 its request queue sets timers with negative delays, which fire every millisecond (tulios/kafkajs#1751).
  *   Here a timer is set only while a request waits.
@@ -16,79 +16,73 @@
  *   leader -1, as the broker says, and the others have theirs.
  * - A question about no topic was sent as a question about all topics of the cluster. Here the answer has only the brokers.
  */
-import Broker from 'kafkajs/src/broker/index.js';
-import Connection from 'kafkajs/src/network/connection.js';
-import RequestQueue from 'kafkajs/src/network/requestQueue/index.js';
+import type { BrokerInternals } from 'kafkajs/src/broker/index.js';
+import type BrokerPool from 'kafkajs/src/cluster/brokerPool.js';
+import type Connection from 'kafkajs/src/network/connection.js';
+import type RequestQueue from 'kafkajs/src/network/requestQueue/index.js';
 import Encoder from 'kafkajs/src/protocol/encoder.js';
+import Fetch from 'kafkajs/src/protocol/requests/fetch/index.js';
 import Metadata, {
   type MetadataAnswer,
   type MetadataExchange,
 } from 'kafkajs/src/protocol/requests/metadata/index.js';
+import { CHECKED_FETCH } from './batches.ts';
 
 const LOOK_AGAIN_MS = 10;
-
-RequestQueue.prototype.scheduleCheckPendingRequests = function (): void {
-  if (this.throttleCheckTimeoutId !== null) return;
-  const throttledMs = this.throttledUntil - Date.now();
-  if (throttledMs <= 0 && this.pending.length === 0) return;
-  this.throttleCheckTimeoutId = setTimeout(
-    () => {
-      this.throttleCheckTimeoutId = null;
-      this.checkPendingRequests();
-    },
-    throttledMs > 0 ? throttledMs : LOOK_AGAIN_MS,
-  );
-};
-
 export const THROTTLED_EVENT = 'network.throttled';
-const throttle = RequestQueue.prototype.maybeThrottle;
 
-RequestQueue.prototype.maybeThrottle = function (pauseMs): void {
-  throttle.call(this, pauseMs);
-  if (pauseMs) this.instrumentationEmitter?.emit(THROTTLED_EVENT, { broker: this.broker, pauseMs });
+const mendQueue = (queue: RequestQueue): void => {
+  queue.scheduleCheckPendingRequests = (): void => {
+    if (queue.throttleCheckTimeoutId !== null) return;
+    const throttledMs = queue.throttledUntil - Date.now();
+    if (throttledMs <= 0 && queue.pending.length === 0) return;
+    queue.throttleCheckTimeoutId = setTimeout(
+      () => {
+        queue.throttleCheckTimeoutId = null;
+        queue.checkPendingRequests();
+      },
+      throttledMs > 0 ? throttledMs : LOOK_AGAIN_MS,
+    );
+  };
+  const throttle = queue.maybeThrottle.bind(queue);
+  queue.maybeThrottle = (pauseMs): void => {
+    throttle(pauseMs);
+    const { instrumentationEmitter, broker } = queue;
+    if (pauseMs) instrumentationEmitter?.emit(THROTTLED_EVENT, { broker, pauseMs });
+  };
 };
 
 /** Each response begins with its size. */
 const SIZE_BYTES = 4;
-
-const attempts = new WeakMap<Connection, Promise<boolean>>();
-const connectAlone = Connection.prototype.connect;
-
-Connection.prototype.connect = function (): Promise<boolean> {
-  const open = attempts.get(this);
-  if (open !== undefined) return open;
-  if (!this.isConnected()) {
-    this.chunks = [];
-    this.bytesBuffered = 0;
-    this.bytesNeeded = SIZE_BYTES;
-  }
-  const attempt = connectAlone.call(this).finally(() => attempts.delete(this));
-  attempts.set(this, attempt);
-  return attempt;
-};
-
 const CLOSED = 'Closed connection';
 
-Connection.prototype.disconnect = async function (): Promise<boolean> {
-  const { socket } = this;
-  this.authenticatedAt = null;
-  this.connectionStatus = 'disconnected';
-  this.requestQueue.destroy();
-  this.requestQueue.rejectAll(new Error(CLOSED));
-  // A pending connection attempt has a caller that needs this error. No caller waits on a socket that is already open.
-  if (socket?.connecting === true) socket.destroy(new Error(CLOSED));
-  else socket?.destroy();
-  return true;
-};
-
-const greet = Broker.prototype.connect;
-
-Broker.prototype.connect = function (): Promise<void> {
-  return greet.call(this).catch((error: Error) => {
-    // The pool decides by the name of the error, so it overlooks this subclass.
-    if (error.name === 'KafkaJSConnectionClosedError') error.name = 'KafkaJSConnectionError';
-    throw error;
-  });
+export const mendConnection = (connection: Connection): void => {
+  mendQueue(connection.requestQueue);
+  const connectAlone = connection.connect.bind(connection);
+  let attempt: Promise<boolean> | undefined;
+  connection.connect = (): Promise<boolean> => {
+    if (attempt !== undefined) return attempt;
+    if (!connection.isConnected()) {
+      connection.chunks = [];
+      connection.bytesBuffered = 0;
+      connection.bytesNeeded = SIZE_BYTES;
+    }
+    attempt = connectAlone().finally(() => {
+      attempt = undefined;
+    });
+    return attempt;
+  };
+  connection.disconnect = async (): Promise<boolean> => {
+    const { socket, requestQueue } = connection;
+    connection.authenticatedAt = null;
+    connection.connectionStatus = 'disconnected';
+    requestQueue.destroy();
+    requestQueue.rejectAll(new Error(CLOSED));
+    // A pending connection attempt has a caller that needs this error. No caller waits on a socket that is already open.
+    if (socket?.connecting === true) socket.destroy(new Error(CLOSED));
+    else socket?.destroy();
+    return true;
+  };
 };
 
 /** From this API version on, a metadata request can list no topics and can specify whether missing topics are created. */
@@ -103,17 +97,53 @@ const withoutPartitionErrors = (answer: MetadataAnswer): MetadataAnswer => ({
   })),
 });
 
-const exchangeOf = Metadata.protocol;
+export const MENDED_METADATA: typeof Metadata = {
+  ...Metadata,
+  protocol:
+    ({ version }) =>
+    (asked): MetadataExchange => {
+      const { request, response } = Metadata.protocol({ version })(asked);
+      const isAboutNone = asked.topics.length === 0 && version >= NO_TOPICS_SINCE;
+      const encode = async () => new Encoder().writeArray([]).writeBoolean(false);
+      return {
+        request: isAboutNone ? { ...request, encode } : request,
+        response: {
+          ...response,
+          parse: (answer) => response.parse(withoutPartitionErrors(answer)),
+        },
+      };
+    },
+};
 
-Metadata.protocol = ({ version }) => {
-  const exchange = exchangeOf({ version });
-  return (asked): MetadataExchange => {
-    const { request, response } = exchange(asked);
-    const isAboutNone = asked.topics.length === 0 && version >= NO_TOPICS_SINCE;
-    const encode = async () => new Encoder().writeArray([]).writeBoolean(false);
-    return {
-      request: isAboutNone ? { ...request, encode } : request,
-      response: { ...response, parse: (answer) => response.parse(withoutPartitionErrors(answer)) },
-    };
-  };
+/** The driver's own definitions of requests, by the definitions of kafkajs that they replace. */
+const REQUESTS: ReadonlyMap<object, object> = new Map<object, object>([
+  [Metadata, MENDED_METADATA],
+  [Fetch, CHECKED_FETCH],
+]);
+
+const mendBroker = (broker: BrokerInternals): BrokerInternals => {
+  for (const connection of broker.connectionPool.pool) mendConnection(connection);
+  const greet = broker.connect.bind(broker);
+  broker.connect = (): Promise<void> =>
+    greet().catch((error: Error) => {
+      // The pool decides by the name of the error, so it overlooks this subclass.
+      if (error.name === 'KafkaJSConnectionClosedError') error.name = 'KafkaJSConnectionError';
+      throw error;
+    });
+  let lookup = broker.lookupRequest;
+  const lookupOwn: typeof lookup = (apiKey, given) => lookup(apiKey, REQUESTS.get(given) ?? given);
+  // kafkajs assigns this property anew whenever it connects.
+  return Object.defineProperty(broker, 'lookupRequest', {
+    get: () => lookupOwn,
+    set: (next: typeof lookup): void => {
+      lookup = next;
+    },
+  });
+};
+
+/** Must be called before the pool connects. */
+export const mendPool = (pool: BrokerPool): BrokerPool => {
+  const { createBroker } = pool;
+  pool.createBroker = (options) => mendBroker(createBroker(options));
+  return pool;
 };

@@ -117,7 +117,6 @@ const fetchOnce = async (
           partition,
           fetchOffset: String(positions[partition]),
           maxBytes: bytesMax,
-          isOurs: true,
         })),
       },
     ],

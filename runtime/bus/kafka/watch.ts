@@ -44,7 +44,6 @@ const look = async (
         partition,
         fetchOffset: String(ends.get(topic)![partition]),
         maxBytes: 1,
-        isOurs: true,
       })),
     })),
   });

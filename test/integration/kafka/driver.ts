@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { Kafka as Client } from 'kafkajs';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { config, type TopicConfig } from '#actors/telemetry/config.ts';
 import { openTopic } from '#actors/telemetry/topic/connection.ts';
 import { partitionOf } from '#runtime/bus/driver.ts';
@@ -13,7 +13,7 @@ import { CREATE, contractBus, type KafkaBus, openBus, readAll } from '#test/kit/
 import { USER } from '#test/kit/kafka/properties.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { busContract } from '../../runtime/bus/contract.ts';
-import { broker, insist, message, onBroker, textOf } from './broker.ts';
+import { broker, insist, message, onBroker, plainAddress, textOf } from './broker.ts';
 
 const refusalOf = async (opening: Promise<KafkaBus>): Promise<string> => {
   try {
@@ -27,6 +27,24 @@ const refusalOf = async (opening: Promise<KafkaBus>): Promise<string> => {
 
 onBroker('the driver', () => {
   busContract('kafka', (storage) => contractBus(() => broker)(storage));
+
+  test('another client of kafkajs on its thread lists topics, subscribes by pattern and gets whole records', async () => {
+    const bus = await openBus(broker, ['neighbour']);
+    onTestFinished(() => bus.close());
+    await insist(bus, message('neighbour', 'k', 'x'));
+    const client = new Client({ brokers: [plainAddress()], logLevel: 0 });
+    const admin = client.admin();
+    const consumer = client.consumer({ groupId: 'neighbour', maxWaitTimeInMs: 100 });
+    for (const one of [admin, consumer]) {
+      await one.connect();
+      onTestFinished(() => one.disconnect());
+    }
+    expect(await admin.listTopics()).toContain('neighbour');
+    const first = Promise.withResolvers();
+    await consumer.subscribe({ topics: [/^neighb/], fromBeginning: true });
+    await consumer.run({ eachMessage: async (one) => first.resolve(one.message) });
+    expect(await first.promise).toMatchObject({ magicByte: 2, value: Buffer.from('x') });
+  });
 
   const tlsAt = (port: number, ca: string) => ({
     brokers: [`127.0.0.1:${port}`],

@@ -1,9 +1,8 @@
 /** What the reader makes of the bytes of batches that other producers have written. */
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import type { Broker } from 'kafkajs/src/broker/index.js';
-import Fetch from 'kafkajs/src/protocol/requests/fetch/index.js';
 import { expect, test } from 'vitest';
-import '#runtime/bus/kafka/link.ts';
+import { CHECKED_FETCH } from '#runtime/bus/kafka/batches.ts';
 import { openHealth } from '#runtime/bus/kafka/health.ts';
 import { openReader } from '#runtime/bus/kafka/reader.ts';
 import { recordAt } from '#runtime/bus/kafka/record-at.ts';
@@ -38,7 +37,7 @@ const open = (partitions: readonly (readonly Batch[])[], version = 11, aborted =
       return Buffer.concat([int(4, partition), int(2, 0), ...offsets, sized(bytes)]);
     });
     const topic = [int(4, 1), int(2, 1), Buffer.from('t'), int(4, parts.length)];
-    const { response } = Fetch.protocol({ version })(request);
+    const { response } = CHECKED_FETCH.protocol({ version })(request);
     return response.decode(Buffer.concat([int(4, 0), since(7, 6), ...topic, ...parts])) as never;
   };
   const link = {
@@ -61,7 +60,7 @@ const open = (partitions: readonly (readonly Batch[])[], version = 11, aborted =
   return { from, said, skipped, fetch, link, settings, clock };
 };
 
-const FIRST = { partition: 0, fetchOffset: '0', maxBytes: MIB, isOurs: true } as const;
+const FIRST = { partition: 0, fetchOffset: '0', maxBytes: MIB } as const;
 const REQUEST = {
   isolationLevel: 1,
   ...{ maxWaitTime: 0, minBytes: 1, maxBytes: MIB },
@@ -72,15 +71,6 @@ test.for([4, 5, 7, 10, 11])('version %i of the response is understood', async (v
   const packed = batch(1, 2, GZIP, gzipSync(Buffer.concat([record('b'), record('c', 1)])));
   const { from } = open([[plain(0, 'a'), packed], [plain(5, 'd')]], version);
   expect(await from(0, 5)).toEqual({ texts: ['a', 'b', 'c', 'd'], positions: [3, 6] });
-});
-
-test('another client of kafkajs on the same thread gets its responses from kafkajs', async () => {
-  const { fetch } = open([[plain(0, 'a')]]);
-  const { isOurs: _, ...theirs } = FIRST;
-  const topics = [{ topic: 't', partitions: [theirs as typeof FIRST] }];
-  expect((await fetch({ ...REQUEST, topics })).responses[0]!.partitions).toMatchObject([
-    { preferredReadReplica: 0, messages: [{ magicByte: 2 }] },
-  ]);
 });
 
 test('the flags, the producer and the times in the header of a batch are understood', async () => {

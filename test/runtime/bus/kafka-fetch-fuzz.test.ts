@@ -3,8 +3,8 @@ import { createRequire } from 'node:module';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import fc from 'fast-check';
 import type { Broker } from 'kafkajs/src/broker/index.js';
-import Fetch from 'kafkajs/src/protocol/requests/fetch/index.js';
 import { expect, test } from 'vitest';
+import { CHECKED_FETCH } from '#runtime/bus/kafka/batches.ts';
 import { checkedBatches } from '#runtime/bus/kafka/checksums.ts';
 import { openLz4, openSnappy } from '#runtime/bus/kafka/codecs.ts';
 import { openReader, recordOf } from '#runtime/bus/kafka/reader.ts';
@@ -99,9 +99,9 @@ const responseOf = (asked: readonly Asked[], manner: Manner): Buffer => {
 };
 
 const OURS = {
-  topics: [{ partitions: [{ partition: 0, fetchOffset: '0', isOurs: true }] }],
+  topics: [{ partitions: [{ partition: 0, fetchOffset: '0' }] }],
 } as const;
-const ours = (version: number) => Fetch.protocol({ version })(OURS).response as Response;
+const ours = (version: number) => CHECKED_FETCH.protocol({ version })(OURS).response as Response;
 const theirs = (version: number): Response =>
   createRequire(import.meta.url)(`kafkajs/src/protocol/requests/fetch/v${version}/response.js`);
 

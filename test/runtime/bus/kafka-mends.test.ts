@@ -4,9 +4,8 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { createLogger } from 'kafkajs/src/loggers/index.js';
 import Connection from 'kafkajs/src/network/connection.js';
 import Encoder from 'kafkajs/src/protocol/encoder.js';
-import Metadata from 'kafkajs/src/protocol/requests/metadata/index.js';
 import { expect, onTestFinished, test } from 'vitest';
-import '#runtime/bus/kafka/mends.ts';
+import { MENDED_METADATA, mendConnection } from '#runtime/bus/kafka/mends.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const VERSION = 6;
@@ -27,7 +26,7 @@ const answerOf = (topicErrorCode: number) => ({
 });
 
 test('a partition without a leader does not spoil the answer about its topic; a missing topic does', async () => {
-  const { response } = Metadata.protocol({ version: VERSION })({ topics: ['t'] });
+  const { response } = MENDED_METADATA.protocol({ version: VERSION })({ topics: ['t'] });
   expect(await response.parse(answerOf(0))).toMatchObject({
     topicMetadata: [{ partitionMetadata: [{ leader: 2 }, { leader: -1 }] }],
   });
@@ -38,7 +37,7 @@ test('a partition without a leader does not spoil the answer about its topic; a 
 
 test('a question about no topic asks for none, and not for all of the cluster', async () => {
   const bytesOf = async (topics: readonly string[]): Promise<string> => {
-    const { request } = Metadata.protocol({ version: VERSION })({ topics });
+    const { request } = MENDED_METADATA.protocol({ version: VERSION })({ topics });
     return ((await request.encode()) as { readonly buffer: Buffer }).buffer.toString('hex');
   };
   // The number of topics, which -1 would make all of them; and whether missing ones are to be made.
@@ -63,6 +62,7 @@ test('a broker that dies in the middle of a response is understood when it is ba
     logger: createLogger({ level: 0, logCreator: () => () => undefined }),
     socketFactory: ({ onConnect }) => connect(port, '127.0.0.1', onConnect),
   });
+  mendConnection(connection);
   onTestFinished(async () => {
     await connection.disconnect();
     broker.close();
