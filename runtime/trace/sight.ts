@@ -42,6 +42,15 @@ const beginCommand = <R>(command: Command, call: () => R): R => {
   }
 };
 
+/**
+ * What there is to wait for in the result of a command. A query builder, such as Drizzle's, runs its query at each call of `then`,
+ * so only one promise may subscribe to it.
+ */
+const promiseOf = (result: unknown): Promise<void> | undefined => {
+  const thenable = result as PromiseLike<void> | undefined;
+  return typeof thenable?.then === 'function' ? Promise.resolve(thenable) : undefined;
+};
+
 /** The trace context of the io command that calls this; undefined outside of a command. */
 export const commandTrace = (): Trace | undefined => {
   const command = begun ?? commands.getStore();
@@ -131,9 +140,9 @@ export class Sight {
    * settled.
    */
   command<T>(mailbox: ActorContext, call: (argument: T) => void | Promise<void>, argument: T) {
-    if (!this.carried) return call(argument);
+    if (!this.carried) return promiseOf(call(argument));
     const command: Command = { trace: mailbox.out.trace(), over: false };
-    const promise = beginCommand(command, () => call(argument));
+    const promise = beginCommand(command, () => promiseOf(call(argument)));
     const end = (): void => {
       command.over = true;
     };
