@@ -354,6 +354,7 @@ export type Actor = {
   readonly sends: Sends | ((config: any) => Sends);
   readonly offers?: readonly ServiceKey[];
   readonly counters?: readonly string[];
+  readonly endlessCommands?: readonly string[];
   /** Set while the actor runs. */
   readonly place?: OwnPlace | undefined;
   // biome-ignore lint/suspicious/noExplicitAny: as above
@@ -385,5 +386,7 @@ export const defineActor = <
     /** Names for `emit` that show 0 from the start. Prometheus sees no increase in a counter that first appears with 1. */
     readonly counters?: readonly string[];
     readonly io?: Io<Config, Self, Commands>;
+    /** Commands that run until the actor stops, such as a consumer's loop. They do not keep it from being idle. */
+    readonly endlessCommands?: readonly (keyof NoInfer<Commands> & string)[];
   } & (MessageOf<D> extends Self ? unknown : never),
 ): Actor => actor as unknown as Actor;

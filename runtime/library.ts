@@ -46,6 +46,7 @@ export type {
 } from './spec.ts';
 export type { SystemOptions } from './standalone.ts';
 export type { Decider } from './system/deciders.ts';
+export type { Busy, IdleOutcome } from './system/quiescence.ts';
 export type { Facts } from './system/record.ts';
 export type { ShutdownReport } from './system/shutdown.ts';
 export type { Inspection, StartedLine } from './system/thread.ts';

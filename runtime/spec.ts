@@ -239,6 +239,11 @@ export type SystemSpec = {
   readonly build?: string;
   /** The phases of the shutdown in order. See SHUTDOWN_PHASES. */
   readonly shutdown?: readonly ShutdownPhase[];
+  /**
+   * How long the shutdown waits for the actors to become idle, before each phase but `sources` and after the last (default 0). This
+   * time is added to that of the phases.
+   */
+  readonly settleMs?: number;
   /** Seed for the random part of restart delays. */
   readonly seed?: number;
   /** Default: messages carry a trace context, and nothing is recorded. */

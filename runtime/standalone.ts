@@ -12,6 +12,7 @@ import type { RuntimeEvent } from './events.ts';
 import { avoidExitDeadlock } from './exit-deadlock.ts';
 import type { NodesOptions } from './remote/nodes.ts';
 import type { ShutdownPhase, SystemSpec } from './spec.ts';
+import { checkDuration } from './system/quiescence.ts';
 import { type System, startSystem as startSpec } from './system.ts';
 import { nodeSection } from './topology/sections.ts';
 import { openReporter } from './unwatched.ts';
@@ -28,6 +29,7 @@ export type SystemOptions = Omit<
       | 'slabs'
       | 'spinUs'
       | 'silentMs'
+      | 'settleMs'
       | 'memoryMb'
       | 'offHeapMb'
       | 'spares'
@@ -57,7 +59,7 @@ const OPTIONS: { readonly [option in keyof SystemOptions]-?: true } = {
   ...{ spinUs: true, silentMs: true, memoryMb: true, offHeapMb: true },
   ...{ spares: true, waitsFor: true, codeCache: true, seed: true },
   ...{ trace: true, flightMessages: true, otlp: true, kafka: true },
-  ...{ name: true, dataDir: true, shutdown: true, controlSocket: true },
+  ...{ name: true, dataDir: true, shutdown: true, settleMs: true, controlSocket: true },
 };
 
 /** An unknown option is not refused, because programs that have always passed one must still start. */
@@ -121,6 +123,7 @@ export const specOf = (options: SystemOptions): SystemSpec => {
   const node = parsed(nodeSection, given, 'system');
   checkHeap(rest.memoryMb);
   checkLimits(options);
+  checkDuration('settleMs', options.settleMs ?? 0);
   checkPhases(lines, node.shutdown);
   if (kafka !== undefined) parsed(kafkaOptions, kafka, 'kafka');
   const root = withMailboxes(lines, { me: node.name, kafka });

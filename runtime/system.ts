@@ -19,7 +19,7 @@ import { prometheusText } from './metrics/prometheus.ts';
 import type { Snapshot } from './metrics/snapshot.ts';
 import { openTelemetry, type Telemetry } from './metrics/telemetry.ts';
 import { openPool } from './pool.ts';
-import { SHUTDOWN_PHASES, type SystemSpec } from './spec.ts';
+import type { SystemSpec } from './spec.ts';
 import { Children } from './system/children.ts';
 import { DeadLetterBook } from './system/dead-letters.ts';
 import { deathOf } from './system/death.ts';
@@ -31,16 +31,16 @@ import { isOutdated, type Member } from './system/member.ts';
 import { Population } from './system/population.ts';
 import { type ProgramCalls, programCalls } from './system/program-calls.ts';
 import { ProgramTells } from './system/program-tells.ts';
+import { busyAfter, type Observed, whenIdle } from './system/quiescence.ts';
 import { openRecord } from './system/record.ts';
 import type { Stopped, System } from './system/running-system.ts';
-import { hurried, STOP_MS, shutDown } from './system/shutdown.ts';
+import { haltForShutdown, shutDown } from './system/shutdown.ts';
 import { isAlive } from './system/stopping.ts';
 import { Supervision } from './system/supervision.ts';
 import type { ThreadEvent } from './system/thread.ts';
 import type { End, Thread, ThreadExit } from './system/threads.ts';
 import { SILENT_MS, starvedText, type Watchdog, watchOver } from './system/watchdog.ts';
 import { widenYoungHeaps } from './thread/heaps.ts';
-import { withDeadline } from './thread/port.ts';
 
 export type { Stopped, System };
 
@@ -70,9 +70,6 @@ export const startSystem = async (spec: SystemSpec, watch?: Watch): Promise<Syst
   return system;
 };
 
-/** How long a shutdown waits for supervision to halt: normally, and while the system is still starting. */
-const [HALT_MS, HALT_HURRIED_MS] = [2000, 100];
-
 class Running {
   readonly events = new Subject<RuntimeEvent>();
   private readonly spec: SystemSpec;
@@ -82,6 +79,7 @@ class Running {
   private readonly letters: DeadLetterBook;
   private readonly tells: ProgramTells;
   private readonly calls: ProgramCalls;
+  private readonly observed: Observed;
   private readonly supervision: Supervision;
   private readonly children: Children;
   private readonly guests: GuestPlaces;
@@ -141,7 +139,10 @@ class Running {
       heardOut: (path) => this.witness.forget(path),
       warn: (text) => this.log('warn', text),
     });
-    this.calls = programCalls(this.population, this.tells, this.children.misfits);
+    const { callsAt, ...calls } = programCalls(this.population, this.tells, this.children.misfits);
+    this.calls = calls;
+    const isStopping = (): boolean => this.supervision.halted;
+    this.observed = { population: this.population, callsAt, isStopping };
     this.guests = new GuestPlaces(this.population, (text) => this.log('warn', text));
     const limits = { silentMs: spec.silentMs ?? SILENT_MS, offHeapMb: spec.offHeapMb };
     this.watchdog = watchOver(this.population, limits, {
@@ -205,6 +206,7 @@ class Running {
           ? this.stop('asked')
           : this.children.stop(child.branch)) as System['stop'],
       start: (of, child) => this.children.startFor(of, child),
+      whenIdle: (deadlineMs) => whenIdle(this.observed, deadlineMs),
       whenServing: this.supervision.first.inForeground,
       whenStarted: this.supervision.first.whole,
       whenStopped: this.stopped.promise,
@@ -360,18 +362,13 @@ class Running {
 
   private async stopNow(reason: Stopped['reason']): Promise<Stopped> {
     const beganMs = performance.now();
-    const { first } = this.supervision;
-    const { shutdown: phases = SHUTDOWN_PHASES } = this.spec;
-    const times = first.isOver ? { phases, stopMs: STOP_MS } : hurried(phases);
-    first.fail(new Error('the system was stopped before it had started'));
-    // A start in progress gets only a short time to finish. After that its thread is terminated.
-    const haltMs = first.isOver ? HALT_MS : HALT_HURRIED_MS;
-    await withDeadline(this.supervision.halt(), haltMs, 'halt').catch(() => {});
+    const times = await haltForShutdown(this.supervision, this.spec);
     this.letters.close();
     const shutdown = await shutDown(this.population, beganMs, times, {
       report: (event) => this.report(event),
       ended: (member) => this.drains.wait(member),
       told: (member) => this.tells.begun(member),
+      busyAfter: (deadlineMs) => busyAfter(this.observed, deadlineMs),
     });
     this.tells.end();
     this.letters.end();

@@ -42,5 +42,6 @@ export const keeperOf = (
     core: coreOf(to, membersOf(to, keeping.path, places)),
     sends: [to],
     io: ioOf(self.declaration, keeping, pathOf),
+    endlessCommands: ['read'],
   };
 };

@@ -268,6 +268,11 @@ export class Mailbox implements ActorContext {
     return asking.open + watches.pending + services.pending + cancellations.pending > 0;
   }
 
+  /** Whether a termination or a listing may be due that the actor has not looked for yet. */
+  mayHaveNews(epoch: number): boolean {
+    return this.isWatching && epoch !== this.epoch;
+  }
+
   /** Calls `lives` once for each epoch of the register. */
   catchUp(epoch: number): void {
     if (epoch === this.epoch) return;

@@ -64,6 +64,8 @@ type Parts = ActorContext & {
 };
 
 export class Sink {
+  /** For each io command, the number of its promises that are pending. */
+  readonly running = new Map<string, number>();
   declare private readonly mailbox: Parts;
   declare private readonly host: Host;
   declare private readonly routes: Routes;
@@ -246,7 +248,12 @@ export class Sink {
     const promise = this.host.sight.command(this.mailbox, call, argument);
     if (promise === undefined) return;
     if (this.host.pool.viewed.length > 0) this.mailbox.calls.push(promise);
-    promise.catch((error: unknown) => this.host.crash(this.mailbox, `io ${command}`, error));
+    const { running } = this;
+    running.set(command, (running.get(command) ?? 0) + 1);
+    promise.then(
+      () => running.set(command, running.get(command)! - 1),
+      (error: unknown) => this.host.crash(this.mailbox, `io ${command}`, error),
+    );
   }
 
   under(traceparent: string, body: () => void): void {

@@ -50,7 +50,7 @@ export const checkStart = (of: Address, child: StartedLine): void => {
 };
 
 export class Starting {
-  /** The number of starts still in progress. */
+  /** The number of starts and stops still in progress. */
   pending = 0;
   /** The span of the step that has crashed. */
   private crashed: number | undefined;
@@ -87,9 +87,13 @@ export class Starting {
         `${name}: only what was started at run time can be stopped, by its address`,
       );
     }
-    this.afterStep(() =>
-      host.tree.stop(branch).catch((error: Error) => host.log(mailbox, 'error', error.message)),
-    );
+    this.pending++;
+    this.afterStep(async () => {
+      await host.tree
+        .stop(branch)
+        .catch((error: Error) => host.log(mailbox, 'error', error.message));
+      this.pending--;
+    });
   }
 
   /** Cancels the requests of the current step, which has crashed. Requests from earlier steps are still carried out. */

@@ -36,6 +36,8 @@ type Stepping = ActorContext & {
 };
 
 export class Steps {
+  /** How many messages of timers have been taken from the actor's own queue. */
+  ofTimers = 0;
   declare private readonly mailbox: Stepping;
   declare private readonly host: Host;
   declare private readonly inbox: Inbox;
@@ -176,6 +178,7 @@ export class Steps {
     const { out, hand, deadlines } = mailbox;
     const { message, ticket, bytes = 0, asked, delivered } = own;
     if (bytes > 0) mailbox.evacuation.handled(own);
+    if (own.cause === CAUSE.timer) this.ofTimers++;
     if (ticket?.withdrawn) return;
     this.surround(own);
     if (asked !== undefined) {

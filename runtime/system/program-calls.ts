@@ -15,6 +15,7 @@ import type { Misfits } from './misfits.ts';
 import type { Population } from './population.ts';
 import type { ProgramTells } from './program-tells.ts';
 import type { Outgoing } from './program-window.ts';
+import type { Observed } from './quiescence.ts';
 import type { Thread } from './threads.ts';
 
 export type ProgramCalls = {
@@ -126,13 +127,11 @@ export const programCalls = (
   population: Population,
   tells: ProgramTells,
   misfits: Misfits,
-): ProgramCalls => {
+): ProgramCalls & Pick<Observed, 'callsAt'> => {
   const { call, openAt } = openCalls();
-  const loadOf = (member: Member): number => {
-    const { index } = member.place;
-    const waiting = openAt(index) + tells.count(member) + population.depth(member);
-    return population.loadWith(index, waiting);
-  };
+  const callsAt = (member: Member): number => openAt(member.place.index) + tells.count(member);
+  const loadOf = (member: Member): number =>
+    population.loadWith(member.place.index, callsAt(member) + population.depth(member));
   const choosing: Choosing = { population, loadOf, turns: new WeakMap() };
   let copy: LayoutCopy | undefined;
   const addressed = (to: Address, message: Message, verb: Verb) => {
@@ -150,6 +149,7 @@ export const programCalls = (
     return { fields, receivers };
   };
   return {
+    callsAt,
     ask: async (to, message, deadlineMs = ASK_MS) => {
       const { fields, receivers } = addressed(to, message, 'ask');
       if (receivers.length === 0) return err('no-such-actor');

@@ -6,6 +6,7 @@ import type { DeadLetters, Notice, RuntimeEvent } from '../events.ts';
 import type { MetricsSnapshot } from '../metrics/numbers.ts';
 import type { Snapshot } from '../metrics/snapshot.ts';
 import type { ProgramCalls } from './program-calls.ts';
+import type { IdleOutcome } from './quiescence.ts';
 import type { Facts } from './record.ts';
 import type { ShutdownReport } from './shutdown.ts';
 import type { StartedLine } from './thread.ts';
@@ -31,6 +32,11 @@ export type System = ProgramCalls & {
   kill(path: string): Promise<void>;
   /** The actors on threads that a native call keeps from ending. While there are any, `process.exit` hangs. */
   held(): readonly string[];
+  /**
+   * Resolves when no actor of this node has a message, an open question or delivery, or a running io command. Timers are not waited
+   * for. After `deadlineMs` it resolves to a failure that names the busy actors.
+   */
+  whenIdle(deadlineMs: number): Promise<IdleOutcome>;
   /** Coordinated shutdown, within ten seconds by default; the same promise for every caller. */
   stop(): Promise<Stopped>;
   /** Ends an actor or a group that was started at run time, gracefully and permanently. Resolves when it has ended. */

@@ -5,19 +5,22 @@
  */
 import { unixMs } from '#native/clock.ts';
 import type { RuntimeEvent } from '../events.ts';
-import { PHASE_DEFAULT, type ShutdownPhase } from '../spec.ts';
+import { PHASE_DEFAULT, SHUTDOWN_PHASES, type ShutdownPhase, type SystemSpec } from '../spec.ts';
 import { withDeadline } from '../thread/port.ts';
 import { inTurns, slotsOf } from './concurrency.ts';
 import { parentOf } from './directory.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
+import type { Busy } from './quiescence.ts';
 import { closeActor, closedAfterCrash, markLeaving } from './stopping.ts';
+import type { Supervision } from './supervision.ts';
 import { whileAlive } from './threads.ts';
 
 export type ShutdownTimes = {
   readonly phases: readonly ShutdownPhase[];
   /** The time for stopping after all draining. Its last part is reserved for terminating actors that did not stop. */
   readonly stopMs: number;
+  readonly settleMs?: number | undefined;
 };
 export const STOP_MS = 4000;
 const RESERVE_PART = 0.375;
@@ -27,12 +30,30 @@ const HURRY_STOP_MS = 1000;
  * Shorter times for a system that is still starting: the caller is waiting, and little work is in progress. Data that must survive is
  * durable, just as when the process dies.
  */
-export const hurried = (phases: readonly ShutdownPhase[]): ShutdownTimes => {
+const hurried = (phases: readonly ShutdownPhase[]): ShutdownTimes => {
   const allMs = phases.reduce((sum, { deadlineMs }) => sum + deadlineMs, 0);
   const share = Math.min(1, HURRY_PHASES_MS / Math.max(1, allMs));
   const short = phases.map((one) => ({ ...one, deadlineMs: one.deadlineMs * share }));
   return { phases: short, stopMs: HURRY_STOP_MS };
 };
+
+/** How long a shutdown waits for supervision to halt: normally, and while the system is still starting. */
+const [HALT_MS, HALT_HURRIED_MS] = [2000, 100];
+
+/** Ends all starts and restarts, and returns the times for the rest of the shutdown. */
+export const haltForShutdown = async (
+  supervision: Supervision,
+  { shutdown: phases = SHUTDOWN_PHASES, settleMs }: SystemSpec,
+): Promise<ShutdownTimes> => {
+  const { first } = supervision;
+  const times = first.isOver ? { phases, stopMs: STOP_MS, settleMs } : hurried(phases);
+  first.fail(new Error('the system was stopped before it had started'));
+  // A start in progress gets only a short time to finish. After that its thread is terminated.
+  const haltMs = first.isOver ? HALT_MS : HALT_HURRIED_MS;
+  await withDeadline(supervision.halt(), haltMs, 'halt').catch(() => {});
+  return times;
+};
+
 /** How long a busy thread has to begin a drain. A longer wait counts against the drain's time. */
 const ASK_DRAIN_MS = 1000;
 /** The part of `shutdownMs` that a step in progress may take. With the default, that is ASK_DRAIN_MS. */
@@ -103,6 +124,8 @@ export type ShutdownListener = {
   readonly ended: (member: Member) => Promise<void>;
   /** Resolves when the actor has begun to handle all of the program's tells, or no longer runs. Undefined if none are waiting. */
   readonly told: (member: Member) => Promise<void> | undefined;
+  /** Waits until the actors are idle, and resolves to those that are still busy at the deadline. */
+  readonly busyAfter: (deadlineMs: number) => Promise<readonly Busy[]>;
 };
 
 type Course = {
@@ -112,6 +135,25 @@ type Course = {
   readonly stuck: string[];
 };
 
+const membersIn = ({ members }: Population, phase: string): readonly Member[] =>
+  members.filter((m) => (m.spec.phase ?? PHASE_DEFAULT) === phase);
+
+/** A warning names this many busy actors. */
+const NAMED_MAX = 5;
+
+/** Lets the actors finish their messages, and returns the time that this took. */
+const settle = async (settleMs: number, on: ShutdownListener): Promise<number> => {
+  const beganMs = performance.now();
+  const busy = await on.busyAfter(settleMs);
+  if (busy.length > 0) {
+    const named = busy.slice(0, NAMED_MAX).map(({ path, reason }) => `${path} (${reason})`);
+    const text = `the shutdown goes on although actors are busy after settleMs: ${named.join(', ')}`;
+    const fields = { actors: busy.length };
+    on.report({ kind: 'log', path: '', level: 'warn', text, fields, atMs: unixMs() });
+  }
+  return performance.now() - beganMs;
+};
+
 const drainPhase = async (
   population: Population,
   { name }: ShutdownPhase,
@@ -119,7 +161,7 @@ const drainPhase = async (
   course: Course,
   on: ShutdownListener,
 ): Promise<void> => {
-  const members = population.members.filter((m) => (m.spec.phase ?? PHASE_DEFAULT) === name);
+  const members = membersIn(population, name);
   if (members.length > 0) on.report({ kind: 'phase', phase: name });
   const { root } = population.census;
   await inTurns(root, members, async (member, isAwaited) => {
@@ -155,7 +197,7 @@ const warnOfLate = ({ members }: Population, { late }: Course, on: ShutdownListe
 export const shutDown = async (
   population: Population,
   beganMs: number,
-  { phases, stopMs }: ShutdownTimes,
+  { phases, stopMs, settleMs = 0 }: ShutdownTimes,
   on: ShutdownListener,
 ): Promise<ShutdownReport> => {
   const stoppedBefore = new Set(population.members.filter((m) => m.state === 'stopped'));
@@ -167,9 +209,13 @@ export const shutDown = async (
   const sent = withDeadline(Promise.all(toProxies), PROXIES_MS, 'proxies').catch(() => {});
   let drainedMs = beganMs;
   for (const phase of phases) {
+    // Nobody becomes idle before the sources have stopped.
+    const mayWait = phase.name !== 'sources' && membersIn(population, phase.name).length > 0;
+    if (settleMs > 0 && mayWait) drainedMs += await settle(settleMs, on);
     drainedMs += phase.deadlineMs;
     await drainPhase(population, phase, drainedMs, course, on);
   }
+  if (settleMs > 0) drainedMs += await settle(settleMs, on);
   await sent;
   on.report({ kind: 'phase', phase: 'stop' });
   const untilMs = drainedMs + stopMs * (1 - RESERVE_PART);

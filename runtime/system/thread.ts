@@ -141,6 +141,18 @@ export type Beat = {
   readonly openAsks: number;
 };
 
+/** Why an actor is not idle. `lifecycle` means that it starts, restarts or stops, or waits for a child that does. */
+export type BusyReason =
+  | 'messages'
+  | 'backpressure'
+  | 'ask'
+  | 'delivery'
+  | 'stash'
+  | 'lifecycle'
+  | `io ${string}`;
+/** `steps` counts those of this incarnation, except for timers. */
+export type Activity = { readonly steps: number; readonly reason: BusyReason | undefined };
+
 /** An actor as it was between two of its steps. */
 export type Inspection = {
   readonly path: string;
@@ -209,6 +221,8 @@ export type ThreadControl = {
   relieve(actor: number): number;
   /** `sentMs` is the time of the call in monotonic milliseconds. */
   ping(sentMs: number): Beat | Promise<Beat>;
+  /** What each actor is busy with, by its place. */
+  activity(): ReadonlyMap<number, Activity>;
   /** Replaces the live traces that this thread feeds. */
   tap(specs: readonly TapSpec[]): void;
   /** OTP's sys verbs, between two steps. Throw for an actor that does not run here. */

@@ -34,6 +34,7 @@ import type {
 } from '../system/thread.ts';
 import { Sight } from '../trace/sight.ts';
 import type { TapSpec } from '../trace/tap.ts';
+import { activityOf } from './activity.ts';
 import { beatOf, withoutGarbage } from './beat.ts';
 import { beginDrain, closeLimitMs, isDraining, mayDrain } from './draining.ts';
 import { bornOrDumped, closeUnstarted, dumpedStart, rethrowNamed } from './failed-start.ts';
@@ -43,6 +44,7 @@ import { type Passivation, passivate } from './passivation.ts';
 import { closeIo, portOf, withDeadline } from './port.ts';
 import { type Machine, Shell } from './shell.ts';
 import { Telling } from './telling.ts';
+import { Turns } from './turns.ts';
 import { unhandledOn } from './unhandled.ts';
 import { Wiring } from './wiring.ts';
 
@@ -59,8 +61,7 @@ export class Residence implements ThreadControl {
   private readonly shell: Shell;
   private readonly host: Host;
   private readonly loaded = new Map<number, Loaded>();
-  /** The latest pending operation on each actor. Opening and closing run one at a time. */
-  private readonly turns = new Map<number, Promise<unknown>>();
+  private readonly turns = new Turns();
   private readonly mailboxes = new Map<number, Mailbox>();
   private readonly passivations = new Map<Mailbox, Passivation>();
   private readonly wiring: Wiring;
@@ -92,7 +93,7 @@ export class Residence implements ThreadControl {
       ending: (mailbox) => void this.end(mailbox),
       waking: (mailbox) => void this.passivations.get(mailbox)?.wake(),
       pause: () => this.sight.pause(),
-      mayBlock: () => this.turns.size === 0 && !this.host.program.isReplying,
+      mayBlock: () => this.turns.latest.size === 0 && !this.host.program.isReplying,
     });
   }
 
@@ -131,7 +132,7 @@ export class Residence implements ThreadControl {
   }
 
   part(actors: readonly number[]): boolean {
-    if (actors.some((actor) => this.turns.has(actor))) return false;
+    if (actors.some((actor) => this.turns.latest.has(actor))) return false;
     for (const actor of actors) {
       const entry = this.loaded.get(actor);
       if (entry !== undefined) giveUpMemory(entry.resident.metrics);
@@ -156,7 +157,7 @@ export class Residence implements ThreadControl {
 
   open(actor: number, start?: number): Promise<void> {
     if (this.setup.places[actor]!.at !== undefined) return Promise.resolve(); // A stand-in starts with its remote node.
-    return this.inTurn(actor, async () => {
+    return this.turns.run(actor, async () => {
       this.telling.opening(actor, start);
       await this.loading;
       await this.begin(actor).catch((error: unknown) => rethrowNamed(error, start));
@@ -167,13 +168,14 @@ export class Residence implements ThreadControl {
 
   async drain(actor: number): Promise<boolean> {
     // An actor that its thread is restarting has no io to drain to yet.
-    if (mayDrain(this.mailboxes.get(actor))) await Promise.allSettled([this.turns.get(actor)]);
+    if (mayDrain(this.mailboxes.get(actor)))
+      await Promise.allSettled([this.turns.latest.get(actor)]);
     const mailbox = this.mailboxes.get(actor);
     return mailbox !== undefined && beginDrain(mailbox, this.shell, this.host);
   }
 
   close(actor: number, waits = true, limitMs?: number): Promise<void> {
-    return this.inTurn(actor, async () => {
+    return this.turns.run(actor, async () => {
       const mailbox = this.mailboxes.get(actor);
       if (mailbox === undefined) return;
       this.mailboxes.delete(actor);
@@ -209,6 +211,11 @@ export class Residence implements ThreadControl {
     const longestMs = this.shell.takeLongestMs();
     const measure = (): Beat => beatOf([...this.mailboxes.values()], sentMs, longestMs);
     return withoutGarbage(measure, this.outside.afterCollecting, this.setup.offHeapMb);
+  }
+
+  activity(): ReturnType<ThreadControl['activity']> {
+    this.shell.soon(); // The next report must not find a watcher still behind the register.
+    return activityOf(this.mailboxes, this.turns.latest.keys(), this.machine.register.epoch());
   }
 
   tap(specs: readonly TapSpec[]): void {
@@ -299,7 +306,7 @@ export class Residence implements ThreadControl {
     if (passivateMs === undefined) return;
     const passivation = passivate(mailbox, passivateMs, {
       open: () =>
-        this.inTurn(index, async () => {
+        this.turns.run(index, async () => {
           if (mailbox.closed) return;
           mailbox.refresh(entry.actor.core.init(config));
           await withDeadline(this.enliven(mailbox, entry), BEGIN_MS, 'opening its io');
@@ -321,18 +328,6 @@ export class Residence implements ThreadControl {
     this.passivations.delete(mailbox);
   }
 
-  /** Runs `work` after the pending operations on this actor, or at once if there are none. */
-  private inTurn(actor: number, work: () => Promise<void>): Promise<void> {
-    const before = this.turns.get(actor);
-    const mine = before === undefined ? work() : before.then(work, work);
-    this.turns.set(actor, mine);
-    const over = (): void => {
-      if (this.turns.get(actor) === mine) this.turns.delete(actor);
-    };
-    mine.then(over, over);
-    return mine;
-  }
-
   /** An actor has crashed. The thread and its other actors go on. */
   private fallen({ index }: ActorContext, fall: Fall): void {
     const mailbox = this.mailboxes.get(index)!;
@@ -340,7 +335,7 @@ export class Residence implements ThreadControl {
     cutShort(mailbox, this.wiring.links.to(index), this.machine.pool, fall.reason);
     this.reportUnhandled(mailbox);
     this.shell.flush();
-    void this.inTurn(index, () => this.renew(mailbox, fall));
+    void this.turns.run(index, () => this.renew(mailbox, fall));
   }
 
   /** Closes the crashed actor and, if its supervisor has granted a restart, starts the next incarnation at once. */

@@ -27,7 +27,7 @@ const shutDownBusy = async (flowsMs: number, actors: readonly Busy[]) => {
     const { stepMs, drainMs } = actors[place.index]!;
     await after(stepMs + drainMs);
   };
-  const on = { report: () => {}, ended, told: () => undefined };
+  const on = { report: () => {}, busyAfter: async () => [], ended, told: () => undefined };
   const phases = [
     { name: 'flows', deadlineMs: flowsMs },
     { name: 'sinks', deadlineMs: 1000 },
@@ -83,7 +83,12 @@ test('an actor that hangs leaves time for earlier ones, also if it has reused th
     ...{ isGone: () => false, register: { leave: () => {} }, end: () => 0 },
     census: { proxies: () => [] },
   } as unknown as Population;
-  const on = { report: () => {}, ended: async () => {}, told: () => undefined };
+  const on = {
+    report: () => {},
+    busyAfter: async () => [],
+    ended: async () => {},
+    told: () => undefined,
+  };
   const report = shutDown(population, performance.now(), { phases: [], stopMs: STOP_MS }, on);
   await vi.advanceTimersByTimeAsync(STOP_MS);
   expect(await report).toMatchObject({ order: ['hangs', 'older'], late: ['hangs'] });
@@ -103,7 +108,7 @@ test.each([
       end: () => 0,
     } as unknown as Population;
     const told = () => new Promise<void>((done) => setTimeout(done, takesMs));
-    const on = { report: () => {}, ended: async () => {}, told };
+    const on = { report: () => {}, busyAfter: async () => [], ended: async () => {}, told };
     const stopping = shutDown(population, performance.now(), { phases: [], stopMs: STOP_MS }, on);
     await vi.advanceTimersByTimeAsync(30_000);
     expect((await stopping).elapsedMs).toBeCloseTo(awaitedMs, -2);
