@@ -81,9 +81,13 @@ export const inNative = (memory: SharedArrayBuffer, thread: number): boolean =>
 export const nativeReturns = (memory: SharedArrayBuffer, thread: number): number =>
   Atomics.load(new Int32Array(memory, thread * STRIDE * 4, 3), 2);
 
+/** The kernel's id of the thread; 0 if it has not recorded it. */
+export const kernelThreadOf = (memory: SharedArrayBuffer, thread: number): number =>
+  Atomics.load(new Int32Array(memory, thread * STRIDE * 4, 4), 3);
+
 /** Total time that the thread has waited for a processor while runnable; 0 if it has not recorded its id. */
 export const waitedForProcessorMs = (memory: SharedArrayBuffer, thread: number): number =>
-  waitedMs(Atomics.load(new Int32Array(memory, thread * STRIDE * 4, 4), 3));
+  waitedMs(kernelThreadOf(memory, thread));
 
 /** Must be called before the next incarnation of the thread starts. */
 export const resetCustody = (memory: SharedArrayBuffer, thread: number): void => {

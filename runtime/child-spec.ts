@@ -19,7 +19,7 @@ export const parsed = <S extends z.ZodType>(
   value: unknown,
   where: string,
 ): z.output<S> => {
-  const result = schema.safeParse(value);
+  const result = schema.safeParse(value, { jitless: true });
   if (result.success) return result.data;
   throw new TypeError(`${where}: ${z.prettifyError(result.error)}`);
 };

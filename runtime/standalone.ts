@@ -131,6 +131,7 @@ export const specOf = (options: SystemOptions): SystemSpec => {
     ...rest,
     offHeapMb: rest.offHeapMb ?? node.threads.offHeapMb,
     ...(kafka && { kafka }),
+    ...(rest.codeCache && { codeCache: path.resolve(rest.codeCache) }),
     root,
     node: {
       name: node.name,

@@ -1,4 +1,4 @@
-/** Refuses or warns of the ways of sending that the types forbid, for programs that no compiler checks. */
+/** Refuses or warns of mistakes in a core, above all the ways of sending that the types forbid, for programs that no compiler checks. */
 import { type Declaration, isDelivery, isQuestion } from '#native/lanes/fields.ts';
 import { oncePer } from '#proto/once-per.ts';
 import type { Address } from '../actor.ts';
@@ -58,6 +58,23 @@ export const warnOnce = (host: Host, actor: ActorContext, text: string): void =>
   if (warned.has(text) || warned.size === WARNINGS_MAX) return;
   warned.add(text);
   host.log(actor, 'warn', text);
+};
+
+const HANDLERS = ['start', 'step', 'drain'] as const;
+
+/** The compiler accepts an async function where one without a result is expected. */
+export const warnOfAsync = (host: Host, mailbox: ActorContext): void => {
+  const { core, self } = mailbox.actor;
+  for (const name of HANDLERS) {
+    if (core[name]?.constructor.name !== 'AsyncFunction') continue;
+    const harm =
+      'other steps run meanwhile, what it sends may be delayed, and a rejection ends the thread';
+    warnOnce(
+      host,
+      mailbox,
+      `${name} of ${self.name} is async, but is not awaited: ${harm}. Await in an io command instead`,
+    );
+  }
 };
 
 const IF_PLAIN = {

@@ -21,6 +21,8 @@ const isUnstarted = (fault: unknown): boolean =>
 
 type Spare = {
   readonly blank: Blank;
+  /** The environment variables, of which a thread gets a copy when it starts. */
+  readonly env: string;
   /** Removes the listeners from the spare's worker. */
   readonly release: () => void;
 };
@@ -58,11 +60,16 @@ export class Spares {
     return this.ready.length;
   }
 
-  /** Takes a ready spare, if there is one. Call `fill` to replace it. */
+  /** Takes a ready spare that has the current environment, if there is one. Call `fill` to replace it. */
   take(): Blank | undefined {
     const spare = this.ready.shift();
     spare?.release();
-    return spare?.blank;
+    if (spare === undefined || spare.env === JSON.stringify(process.env)) return spare?.blank;
+    // Its modules may have read the old values, so it cannot be brought up to date.
+    spare.blank.worker.on('error', () => {}); // Nothing depends on this thread any more.
+    void spare.blank.worker.terminate();
+    this.fill();
+    return this.take();
   }
 
   async close(): Promise<void> {
@@ -113,7 +120,7 @@ export class Spares {
       worker.off('error', hasThrown);
       worker.off('exit', hasEnded);
     };
-    const spare: Spare = { blank, release };
+    const spare: Spare = { blank, env: JSON.stringify(process.env), release };
     this.starting.add(spare);
     const stopHearing = onPosts(worker, isReady);
     worker.on('error', hasThrown);

@@ -6,12 +6,14 @@ import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import { expose, wrap } from 'comlink';
 import {
   inNative,
+  kernelThreadOf,
   nativeReturns,
   resetCustody,
   seize,
   waitedForProcessorMs,
 } from '#native/custody.ts';
 import { openWakers } from '#native/lanes/wakers.ts';
+import { isSleeping } from '#native/processor.ts';
 import type { LogFields } from '../actor.ts';
 import { madeBundle } from '../bundle/folder.js';
 import { inSources } from '../bundle/stacks.ts';
@@ -70,6 +72,8 @@ export type Thread = {
   nativeReturns(): number;
   /** Total time (ms) that the thread has been runnable but waiting for a processor. */
   waitedMs(): number;
+  /** True if the thread is blocked while the process accepts debuggers, so that it may be at a breakpoint. */
+  mayBePaused(): boolean;
   /** Samples the thread's stack, innermost frame first. Rejects if the thread is in native code or has ended. */
   whereabouts(): Promise<readonly string[]>;
   /** Resolves when the events that the thread has sent so far have been handled. Answers use another port and can overtake them. */
@@ -232,6 +236,9 @@ const stopperOf = (worker: Worker, { custody, thread }: ThreadSetup, gone: Promi
   return { stop, hasSeized: () => hasSeized };
 };
 
+const acceptsDebuggers = (): boolean =>
+  process.features.inspector && process.getBuiltinModule('node:inspector').url() !== undefined;
+
 /** Sends a blank thread its setup, and returns a handle on the thread. */
 export const spawnThread = (
   { worker, control, calls }: Blank,
@@ -262,6 +269,8 @@ export const spawnThread = (
     clings: () => alive && (stopper.hasSeized() || isNative()),
     nativeReturns: () => nativeReturns(setup.custody, setup.thread),
     waitedMs: () => waitedForProcessorMs(setup.custody, setup.thread),
+    mayBePaused: () =>
+      acceptsDebuggers() && isSleeping(kernelThreadOf(setup.custody, setup.thread)),
     whereabouts: () => whereaboutsOf(worker),
     eventsRead: eventsReadOf(worker, remote),
     ending: () => ending,

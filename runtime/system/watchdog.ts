@@ -249,7 +249,7 @@ class Pulse {
   private judge(thread: Thread, watched: Watched): void {
     const { silentMs } = this.limits;
     if (thread.native() || !this.isUp(thread)) watched.silent.end();
-    else if (watched.silent.lasts(thread, silentMs)) {
+    else if (!thread.mayBePaused() && watched.silent.lasts(thread, silentMs)) {
       watched.silent.end();
       const what = `silent for ${Math.round(silentMs / 1000)} s: an endless loop`;
       void endHung(thread, what, this.faulty);
@@ -285,7 +285,11 @@ export const watchOver = (
   const pulse = new Pulse(population, limits, on.faulty);
   const starved = new Set<number>();
   let sweeping = false;
+  let tickedS = process.uptime();
   const tick = (): void => {
+    // The fake timers of a program's tests fire a minute's ticks before any thread can answer. They leave this clock alone.
+    if ((process.uptime() - tickedS) * 1000 < BEAT_MS / 2) return;
+    tickedS = process.uptime();
     pulse.tick();
     tellStarved(pulse.beats, starved, (actor, forMs) =>
       on.starved(population.census.member(actor), forMs),

@@ -154,7 +154,8 @@ export const validate = <S extends z.ZodType>(
   path: string,
 ): { readonly value?: z.output<S>; readonly problems: Problem[] } => {
   const input = plain(node);
-  const result = schema.safeParse(input === null ? {} : input);
+  // Settings are parsed only once, so compiling a parser for each schema, as zod does by default, costs more than it saves.
+  const result = schema.safeParse(input === null ? {} : input, { jitless: true });
   if (result.success) return { value: result.data, problems: [] };
   const context: Context = { node, input, path, shape: shapeOf(schema) };
   return { problems: result.error.issues.flatMap((issue) => problemsOf(issue, context)) };

@@ -3,9 +3,6 @@ import { z } from 'zod';
 import { OTLP_INTERVAL_MS, SHUTDOWN_PHASES } from '#runtime/spec.ts';
 import { nodesSection, word } from './nodes-section.ts';
 
-// Settings are parsed only once, so compiling a parser for each schema, as zod does by default, costs more than it saves.
-z.config({ jitless: true });
-
 /** A topology with more actor threads than this is assumed to be a mistake. */
 export const THREADS_MAX = 64;
 

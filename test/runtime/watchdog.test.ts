@@ -10,10 +10,12 @@ const BEAT: Beat = { lagMs: 0, heapBytes: 1, arrayBufferBytes: 1, suspended: [],
 let dog: Watchdog | undefined;
 beforeEach(() => {
   vi.useFakeTimers();
+  vi.spyOn(process, 'uptime').mockImplementation(() => performance.now() / SECOND_MS);
 });
 afterEach(() => {
   dog?.stop();
   vi.useRealTimers();
+  vi.mocked(process.uptime).mockRestore();
 });
 
 /** One thread under watch; what it does is set by the test. */
@@ -33,6 +35,7 @@ const watched = (silentMs = 10 * SECOND_MS) => {
     ...{ index: 0, alive: () => thread.isAlive, whereabouts: async () => [] },
     ...{ native: () => thread.native, nativeReturns: () => thread.returns },
     waitedMs: () => thread.waitedMs,
+    mayBePaused: () => false,
     control,
   } as unknown as Thread;
   const population = {
@@ -103,6 +106,14 @@ test('silence is told once, from rest at most five seconds later than from work'
   expect(resting.faults).toEqual([]);
   await seconds(7);
   expect(resting.faults).toHaveLength(1);
+});
+
+test('ticks that the fake timers of a program fire at once are no silence', async () => {
+  const thread = watched();
+  thread.answers = false;
+  vi.mocked(process.uptime).mockReturnValue(process.uptime() + 1);
+  await seconds(60);
+  expect([thread.asked, thread.faults]).toEqual([1, []]);
 });
 
 test('a thread that has ended is shown no more', async () => {
