@@ -7,21 +7,21 @@ import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { fixture } from './driver.ts';
-import { ARRIVED, relay, WORDS } from './fixtures/relay.ts';
+import { ARRIVED, courier, WORDS } from './fixtures/courier.ts';
 import { nodesOf } from './remote/pair.ts';
 
 const words = new Int32Array(new SharedArrayBuffer(WORDS * 4));
 const arrived = () => Atomics.exchange(words, ARRIVED, 0);
-beforeAll(() => setEnvironmentData('relay', words));
+beforeAll(() => setEnvironmentData('courier', words));
 beforeEach(() => void arrived());
 
 const line = (name: string, config: object = {}, more: object = {}) => ({
-  ...{ name, actor: 'relay', module: fixture('relay'), config, shutdownMs: 60_000 },
+  ...{ name, actor: 'courier', module: fixture('courier'), config, shutdownMs: 60_000 },
   ...more,
 });
 const WITH_A = { thread: 'a' };
 const send = (system: System, path: string, ...route: string[]) =>
-  system.tell(at(relay, `.${path}`), { kind: 'told', route });
+  system.tell(at(courier, `.${path}`), { kind: 'told', route });
 
 const open = async (
   options: SystemOptions,
@@ -113,7 +113,7 @@ test('at the deadline each busy actor is named with its reason, and a shutdown e
   });
   await system.inside.suspend('full');
   for (const [name, [, ...route]] of Object.entries(cases)) await send(system, name, ...route);
-  void system.ask(at(relay, '.a'), { kind: 'asked', route: ['ignore'] }, PATIENCE_MS);
+  void system.ask(at(courier, '.a'), { kind: 'asked', route: ['ignore'] }, PATIENCE_MS);
   const busy = [
     ...['a', 'full'].map((path) => ({ path, reason: 'messages' })),
     ...Object.entries(cases).map(([path, [reason]]) => ({ path, reason })),
@@ -151,6 +151,35 @@ test('with settleMs a shutdown stops the sources, and finishes the backlog and w
   await send(system, 'a', 'times 1000', 'tell b', ...long, 'tell a', 'tell sink');
   expect((await system.stop()).late).toEqual([]);
   expect([arrived(), system.deadLetters().total]).toEqual([1500, 0]);
+});
+
+test('a shutdown does not wait for room at a source that has stopped', async () => {
+  const source = line('source', {}, { ...WITH_A, phase: 'sources', mailbox: { depth: 16 } });
+  const drains = ['times 100', 'tell source'];
+  const system = await open({
+    settleMs: PATIENCE_MS,
+    children: [
+      line('a', { peers: ['source'] }),
+      { ...source, config: { peers: ['a'], drains: ['tell a', ...drains] } },
+    ],
+  });
+  expect((await system.stop()).late).toEqual([]);
+  expect([system.logged, system.deadLetters().total]).toEqual([[], 100]);
+});
+
+test('settleMs applies before the actors in the background have started', async () => {
+  const children = [line('a'), line('b', {}, { start: 'background' })];
+  const system = await open({ children, settleMs: PATIENCE_MS, waitsFor: 'foreground' });
+  await send(system, 'a', 'times 100', ...new Array<string>(200).fill('slow'));
+  await system.stop();
+  expect(arrived()).toBe(100);
+});
+
+test('a start that the program has not awaited is work', async () => {
+  const system = await open({ children: [{ name: 'group', children: [] }] });
+  void system.start(courier, { ...line('a'), under: 'group' });
+  await system.whenIdle(PATIENCE_MS);
+  expect(system.metrics().actors).toMatchObject([{ state: 'running' }]);
 });
 
 test('another node keeps this one busy only while messages wait for it', async () => {
