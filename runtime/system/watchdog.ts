@@ -222,7 +222,9 @@ class Pulse {
     try {
       // A thread that is ended meanwhile never answers, and the process must not wait for that.
       const answer = thread.control.ping(monotonicMs());
-      const beat = await withDeadline(answer, this.limits.silentMs, 'ping', { holds: false });
+      // The next tick must still find the ping open, or the silence would never be counted.
+      const waitMs = Math.max(this.limits.silentMs, 2 * BEAT_MS);
+      const beat = await withDeadline(answer, waitMs, 'ping', { holds: false });
       const lagMs = watched.lag.with(beat.lagMs, this.ticks);
       this.beats.set(thread.index, { ...beat, lagMs });
       watched.silent.end();
@@ -247,7 +249,8 @@ class Pulse {
 
   /** Checks a thread that has not answered its ping. */
   private judge(thread: Thread, watched: Watched): void {
-    const { silentMs } = this.limits;
+    // One tick proves nothing, because a busy main thread may not have read the answer yet.
+    const silentMs = Math.max(this.limits.silentMs, BEAT_MS);
     if (thread.native() || !this.isUp(thread)) watched.silent.end();
     else if (!thread.mayBePaused() && watched.silent.lasts(thread, silentMs)) {
       watched.silent.end();

@@ -116,6 +116,15 @@ test('ticks that the fake timers of a program fire at once are no silence', asyn
   expect([thread.asked, thread.faults]).toEqual([1, []]);
 });
 
+test.each([100, 1000])('a limit of %i ms ends a silent thread at the second tick', async (ms) => {
+  const thread = watched(ms);
+  thread.answers = false;
+  await seconds(2);
+  expect(thread.faults).toEqual([]);
+  await seconds(1);
+  expect(thread.faults).toHaveLength(1);
+});
+
 test('a thread that has ended is shown no more', async () => {
   const thread = watched();
   await seconds(1);
