@@ -31,6 +31,7 @@ class Refusal extends Error {
 
 type Walk = {
   readonly limits: CloneLimits;
+  readonly hides: () => boolean;
   readonly copies: Map<object, unknown>;
   values: number;
   bytes: number;
@@ -111,6 +112,7 @@ const copyInside = (value: object, walk: Walk): unknown => {
     counted(walk, 1, value.byteLength);
     return keep(value.slice(0));
   }
+  if (value instanceof Error) return value; // Steps read errors, and do not change them.
   if (!isPlain(value)) throw new Refusal('an object of a class');
   const entries = entriesOf(value);
   if (entries === undefined) throw new Refusal('a getter throws');
@@ -122,15 +124,20 @@ const copyInside = (value: object, walk: Walk): unknown => {
 
 const copyOf = (value: unknown, walk: Walk): unknown => {
   // Functions are not copied. `hidesState` finds out once for each actor whether they hide state.
+  if (typeof value === 'function' && walk.hides()) throw new Refusal('hidden in functions');
   if (typeof value !== 'object' || value === null) return value;
   const known = walk.copies.get(value);
   return known ?? copyInside(value, walk);
 };
 
-/** Keeps shared and circular references. */
-export const cloneState = (state: unknown, limits: CloneLimits): Cloned => {
+/** Keeps shared and circular references. `hides` is asked at each function whether it may hold a part of the state. */
+export const cloneState = (
+  state: unknown,
+  limits: CloneLimits,
+  hides = (): boolean => false,
+): Cloned => {
   try {
-    const walk: Walk = { limits, copies: new Map(), values: 0, bytes: 0 };
+    const walk: Walk = { limits, hides, copies: new Map(), values: 0, bytes: 0 };
     const value = copyOf(state, walk);
     const share = Math.max(walk.values / limits.valuesMax, walk.bytes / limits.bytesMax);
     return { ok: true, value, share };

@@ -12,6 +12,8 @@ import { FlightBudget, type Tape } from './budget.ts';
 import { cloneState, hidesState, type Uncloneable } from './clone.ts';
 
 const LIMITS = { valuesMax: 100_000, bytesMax: 4 << 20 };
+/** Enough for the large messages that a thread keeps (budget.ts). */
+const MESSAGE_LIMITS = { valuesMax: 500_000, bytesMax: 32 << 20 };
 /** The time since the last copy must be at least this many times the cost of a copy. */
 const COST_FACTOR = 100;
 /** A state is large from this share of the limits. Time would be no measure, because a busy machine makes any copy slow. */
@@ -239,17 +241,29 @@ export class FlightRecorder implements Tape {
     if (this.copy !== undefined) return { known: true, state: this.copy.state };
     const config = cloneState(this.config, LIMITS);
     if (!config.ok) return { known: false, why: `its config cannot be copied: ${config.why}` };
-    return { known: true, state: this.actor.core.init(config.value) };
+    // It may also share parts with a constant of its module, as in `{ ...initial }`.
+    const fresh = this.actor.core.init(config.value);
+    const copy = cloneState(fresh, LIMITS, () => this.hidesState());
+    return { known: true, state: copy.ok ? copy.value : fresh };
+  }
+
+  /** Asked only of a state with functions, because it runs `init` twice. */
+  private hidesState(): boolean {
+    const { core } = this.actor;
+    this.hides ??= hidesState(core.init(this.config), core.init(this.config));
+    return this.hides;
   }
 
   private remake(since: number): Before {
+    // An object from the actor's io may have become part of the state, and may still be in use, for example by a pending save.
+    const steps = cloneState(this.kept().slice(-1 - since, -1), MESSAGE_LIMITS);
+    if (!steps.ok) return { known: false, why: `a message cannot be copied: ${steps.why}` };
     const origin = this.origin();
     if (!origin.known) return origin;
     const { state } = origin;
     const fx = recorder();
     const untilMs = this.now() + REMAKE_MS;
-    const kept = this.kept();
-    for (const { phase, message, atMs } of kept.slice(kept.length - 1 - since, -1)) {
+    for (const { phase, message, atMs } of steps.value as readonly Kept[]) {
       if (this.now() > untilMs) return { known: false, why: 'making it again takes too long' };
       try {
         if (phase === 'step') this.actor.core.step(state, message, fx, atMs);
@@ -263,8 +277,6 @@ export class FlightRecorder implements Tape {
   }
 
   private copyState(state: unknown): void {
-    const { core } = this.actor;
-    this.hides ??= hidesState(core.init(this.config), core.init(this.config));
     const { total, large } = this;
     // The messages since this copy are no longer kept, so it only takes memory.
     if (total - this.base >= this.capacity) this.copy = undefined;
@@ -283,7 +295,7 @@ export class FlightRecorder implements Tape {
     }
     const cloned = this.hides
       ? ({ ok: false, why: 'hidden in functions' } as const)
-      : cloneState(state, LIMITS);
+      : cloneState(state, LIMITS, () => this.hidesState());
     this.copiedMs = this.now();
     this.costMs = this.copiedMs - startMs;
     this.isLarge = cloned.ok ? cloned.share >= LARGE_SHARE : cloned.why === 'too large';

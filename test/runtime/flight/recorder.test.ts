@@ -184,3 +184,30 @@ test('steps are not repeated on what a state has taken from its config', () => {
   expect(countedIn([counters().buffer], ([memory]) => new Int32Array(memory!))).toEqual(untouched);
   expect(countedIn(new Map([[1, counters()]]), (map) => map.get(1)!).count).toBe(2);
 });
+
+test('steps are repeated neither on the objects of messages nor on constants that init has used', () => {
+  const [initial, row] = [{ items: [] as number[] }, { balance: 100 }];
+  const step = (state: typeof initial, message: { row: typeof row }) => {
+    state.items.push(1);
+    message.row.balance -= 10;
+  };
+  const core = { init: () => ({ ...initial }), step };
+  const flight = new FlightRecorder({ ...fragile, core }, config, 16, free);
+  const paid = { kind: 'paid', row, error: new Error('kept as it is') };
+  flight.keep(paid, initial);
+  step(initial, paid);
+  flight.keep(add(1), initial);
+  expect(flight.before().known).toBe(true);
+  expect([initial, row]).toEqual([{ items: [1] }, { balance: 90 }]);
+  Object.assign(paid, { row: new (class {})() });
+  expect(flight.before()).toMatchObject({
+    why: 'a message cannot be copied: an object of a class',
+  });
+});
+
+test('copying a state without functions does not run init', () => {
+  let inits = 0;
+  const core = { init: () => ({ n: inits++ }), step: () => {} };
+  flown({ ...fragile, core }, Array(20).fill(1), { capacity: 4, now: free });
+  expect(inits).toBe(1);
+});
