@@ -1,5 +1,6 @@
 /**
- * Corrects faults of kafkajs 2.2.4. Only the driver's own objects are changed, because a user's actor may have its own client on this thread.
+ * Corrects faults of kafkajs 2.2.4. A user's actor may have its own client on this thread, so all but the first are corrected only
+ * in the driver's own objects.
  *
  * - On Node 24 its request queue sets timers with negative delays, which fire every millisecond (tulios/kafkajs#1751).
  *   Here a timer is set only while a request waits.
@@ -19,7 +20,7 @@
 import type { BrokerInternals } from 'kafkajs/src/broker/index.js';
 import type BrokerPool from 'kafkajs/src/cluster/brokerPool.js';
 import type Connection from 'kafkajs/src/network/connection.js';
-import type RequestQueue from 'kafkajs/src/network/requestQueue/index.js';
+import RequestQueue from 'kafkajs/src/network/requestQueue/index.js';
 import Encoder from 'kafkajs/src/protocol/encoder.js';
 import Fetch from 'kafkajs/src/protocol/requests/fetch/index.js';
 import Metadata, {
@@ -31,19 +32,21 @@ import { CHECKED_FETCH } from './batches.ts';
 const LOOK_AGAIN_MS = 10;
 export const THROTTLED_EVENT = 'network.throttled';
 
-const mendQueue = (queue: RequestQueue): void => {
-  queue.scheduleCheckPendingRequests = (): void => {
-    if (queue.throttleCheckTimeoutId !== null) return;
-    const throttledMs = queue.throttledUntil - Date.now();
-    if (throttledMs <= 0 && queue.pending.length === 0) return;
-    queue.throttleCheckTimeoutId = setTimeout(
-      () => {
-        queue.throttleCheckTimeoutId = null;
-        queue.checkPendingRequests();
-      },
-      throttledMs > 0 ? throttledMs : LOOK_AGAIN_MS,
-    );
-  };
+// This is the one change for all clients of the thread, because it spares them the same timers and alters nothing else.
+RequestQueue.prototype.scheduleCheckPendingRequests = function (): void {
+  if (this.throttleCheckTimeoutId !== null) return;
+  const throttledMs = this.throttledUntil - Date.now();
+  if (throttledMs <= 0 && this.pending.length === 0) return;
+  this.throttleCheckTimeoutId = setTimeout(
+    () => {
+      this.throttleCheckTimeoutId = null;
+      this.checkPendingRequests();
+    },
+    throttledMs > 0 ? throttledMs : LOOK_AGAIN_MS,
+  );
+};
+
+const reportThrottling = (queue: RequestQueue): void => {
   const throttle = queue.maybeThrottle.bind(queue);
   queue.maybeThrottle = (pauseMs): void => {
     throttle(pauseMs);
@@ -57,7 +60,7 @@ const SIZE_BYTES = 4;
 const CLOSED = 'Closed connection';
 
 export const mendConnection = (connection: Connection): void => {
-  mendQueue(connection.requestQueue);
+  reportThrottling(connection.requestQueue);
   const connectAlone = connection.connect.bind(connection);
   let attempt: Promise<boolean> | undefined;
   connection.connect = (): Promise<boolean> => {
