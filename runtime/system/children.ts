@@ -45,6 +45,7 @@ type Line = {
   members: readonly Member[];
   /** Settles when the child's modules have loaded or the loading has failed. */
   loading?: Promise<unknown>;
+  isStarted?: true;
   ending?: Promise<void>;
   /** Rejected when the child is stopped, so that its end need not wait for an import that hangs. */
   readonly stopped: PromiseWithResolvers<never>;
@@ -102,12 +103,20 @@ export class Children {
       const { begun } = await loading;
       this.supervision.loaded(line.members);
       await begun;
+      line.isStarted = true;
       return ok(`.${path}`);
     } catch (error) {
       await this.end(line);
       const failure = error instanceof Refusal ? error.failure : 'failed';
       return { ...err(failure), reason: (error as Error).message };
     }
+  }
+
+  /** The paths of the children that are being started or stopped. */
+  changing(): readonly string[] {
+    return [...this.lines].flatMap(({ path, isStarted, ending }) =>
+      isStarted && ending === undefined ? [] : path,
+    );
   }
 
   /** Drains a child and stops it permanently. `branch` comes from the address that its start returned. */

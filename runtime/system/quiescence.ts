@@ -5,6 +5,7 @@
  */
 import { pause } from '#native/pause.ts';
 import { withDeadline } from '../thread/port.ts';
+import type { Children } from './children.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
 import type { Activity, BusyReason } from './thread.ts';
@@ -17,26 +18,30 @@ export type IdleOutcome =
 
 export type Observed = {
   readonly population: Population;
+  readonly children: Children;
   /** The number of the program's tells and questions that are open at this actor. */
   readonly callsAt: (member: Member) => number;
   readonly isStopping: () => boolean;
 };
 
-/** The pause after a wave that has found work. */
-const AGAIN_MS = 20;
-/** A thread has at least this long to answer. Otherwise a deadline in the middle of a wave would make every actor look busy. */
-const ANSWER_MS = 250;
+/** The pause after a wave that has found work. It grows with the number of actors, as the cost of a wave does. */
+const PAUSE_MS = { least: 20, perActor: 0.1 };
+/**
+ * How long a thread has to answer. With less, a deadline in the middle of a wave would make every actor look busy. With more, the
+ * answers of the other threads would be outdated.
+ */
+const ANSWER_MS = { least: 250, most: 1000 };
 
 /** `progress` changes with each step and each restart. */
 type Sighting = { readonly progress: string; readonly reason: BusyReason | undefined };
-type Wave = ReadonlyMap<Member, Sighting>;
+type Wave = ReadonlyMap<string, Sighting>;
 type Report = ReadonlyMap<number, Activity>;
 
 /** Undefined if the thread has died or stays in a step. Its events are read too, because they tell of crashes and of new lanes. */
 const reportOf = (thread: Thread, ms: number): Promise<Report | undefined> => {
   const asked = Promise.all([thread.control.activity(), thread.eventsRead()]);
-  const answered = withDeadline(asked, ms, 'activity').then(([report]) => report);
-  return whileAlive(thread, answered, 'activity', ms).catch(() => undefined);
+  const answered = whileAlive(thread, asked, 'activity', ms).then(([report]) => report);
+  return withDeadline(answered, ms, 'activity').catch(() => undefined);
 };
 
 const sightingOf = (
@@ -53,48 +58,66 @@ const sightingOf = (
   return { progress, reason: reason ?? (hasMessages ? 'messages' : undefined) };
 };
 
+/** Returns a sighting for the path of each actor that may have work. */
 const waveOf = async (observed: Observed, ms: number): Promise<Wave> => {
-  const { population, isStopping } = observed;
+  const { population, children, isStopping } = observed;
   const asked = population.threads().map(async (t) => [t, await reportOf(t, ms)] as const);
   const reports = new Map<Thread | undefined, Report | undefined>(await Promise.all(asked));
-  // A shutdown restarts nobody.
-  const mayWork = (m: Member): boolean =>
-    !population.isGone(m) && (m.state === 'running' || !isStopping());
-  const members = [...population.members, ...population.census.proxies()].filter(mayWork);
-  return new Map(
-    members.map((m) => [m, sightingOf(observed, m, reports.get(population.thread(m)))]),
-  );
+  const wave = new Map<string, Sighting>();
+  for (const member of [...population.members, ...population.census.proxies()]) {
+    if (isStopping() && member.state !== 'running') continue; // A shutdown starts nobody.
+    const report = reports.get(population.thread(member));
+    const isClosing = report?.get(member.place.index)?.reason === 'lifecycle';
+    if (isClosing || !population.isGone(member))
+      wave.set(member.place.path, sightingOf(observed, member, report));
+  }
+  if (isStopping()) return wave;
+  for (const path of children.changing()) wave.set(path, { progress: '', reason: 'lifecycle' });
+  return wave;
 };
 
 const busyIn = (wave: Wave): readonly Busy[] =>
-  [...wave].flatMap(([{ place }, { reason }]) => (reason ? { path: place.path, reason } : []));
+  [...wave].flatMap(([path, { reason }]) => (reason ? { path, reason } : []));
 
 const steppedBetween = (first: Wave, second: Wave): readonly Busy[] =>
   [...new Set([...first.keys(), ...second.keys()])]
-    .filter((member) => first.get(member)?.progress !== second.get(member)?.progress)
-    .map(({ place }) => ({ path: place.path, reason: 'messages' }));
+    .filter((path) => first.get(path)?.progress !== second.get(path)?.progress)
+    .map((path) => ({ path, reason: 'messages' }));
 
-/** Resolves to an empty list as soon as the actors are idle. At the deadline, or once `isOver`, it resolves to those that are busy. */
-export const busyAfter = async (
-  observed: Observed,
+const busyNow = async (observed: Observed, leftMs: number): Promise<readonly Busy[]> => {
+  const ms = Math.min(ANSWER_MS.most, Math.max(ANSWER_MS.least, leftMs / 2));
+  const first = await waveOf(observed, ms);
+  if (busyIn(first).length > 0) return busyIn(first);
+  const second = await waveOf(observed, ms);
+  return busyIn(second).length > 0 ? busyIn(second) : steppedBetween(first, second);
+};
+
+/** Resolves to an empty list as soon as `look` finds one, and at the deadline to the busy actors. */
+const busyAfter = async (
+  { population }: Observed,
   deadlineMs: number,
-  isOver = (): boolean => false,
+  look: (leftMs: number) => Promise<readonly Busy[]>,
 ): Promise<readonly Busy[]> => {
   const untilMs = performance.now() + deadlineMs;
-  const wave = (): Promise<Wave> =>
-    waveOf(observed, Math.max(ANSWER_MS, untilMs - performance.now()));
   for (;;) {
-    const first = await wave();
-    let busy = busyIn(first);
-    if (busy.length === 0) {
-      const second = await wave();
-      busy = busyIn(second);
-      if (busy.length === 0) busy = steppedBetween(first, second);
-    }
-    if (busy.length === 0 || isOver() || performance.now() >= untilMs) return busy;
-    await pause(AGAIN_MS);
+    const busy = await look(untilMs - performance.now());
+    const leftMs = untilMs - performance.now();
+    if (busy.length === 0 || leftMs <= 0) return busy;
+    await pause(Math.min(leftMs, PAUSE_MS.least + PAUSE_MS.perActor * population.members.length));
   }
 };
+
+/** Actors that have drained or crashed are ended for good meanwhile. Otherwise their senders would wait for them in vain. */
+export const busyInShutdown = (observed: Observed, deadlineMs: number): Promise<readonly Busy[]> =>
+  busyAfter(observed, deadlineMs, (leftMs) => {
+    const { population } = observed;
+    for (const member of population.members) {
+      const isOver = member.state === 'stopped' || member.state === 'failed';
+      if (isOver && member.place.at === undefined && !population.isGone(member))
+        population.end(member, true);
+    }
+    return busyNow(observed, leftMs);
+  });
 
 export const checkDuration = (name: string, ms: number): void => {
   if (typeof ms === 'number' && ms >= 0) return;
@@ -104,7 +127,9 @@ export const checkDuration = (name: string, ms: number): void => {
 export const whenIdle = async (observed: Observed, deadlineMs: number): Promise<IdleOutcome> => {
   checkDuration('whenIdle', deadlineMs);
   const { isStopping } = observed;
-  const busy = isStopping() ? [] : await busyAfter(observed, deadlineMs, isStopping);
-  if (isStopping()) return { ok: false, error: 'stopped', busy };
+  const busy = await busyAfter(observed, deadlineMs, async (leftMs) =>
+    isStopping() ? [] : busyNow(observed, leftMs),
+  );
+  if (isStopping()) return { ok: false, error: 'stopped', busy: [] };
   return busy.length === 0 ? { ok: true } : { ok: false, error: 'timeout', busy };
 };

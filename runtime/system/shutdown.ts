@@ -43,10 +43,11 @@ const [HALT_MS, HALT_HURRIED_MS] = [2000, 100];
 /** Ends all starts and restarts, and returns the times for the rest of the shutdown. */
 export const haltForShutdown = async (
   supervision: Supervision,
-  { shutdown: phases = SHUTDOWN_PHASES, settleMs }: SystemSpec,
+  { shutdown: phases = SHUTDOWN_PHASES, settleMs = 0 }: SystemSpec,
 ): Promise<ShutdownTimes> => {
   const { first } = supervision;
-  const times = first.isOver ? { phases, stopMs: STOP_MS, settleMs } : hurried(phases);
+  const isPatient = first.isOver || (settleMs > 0 && supervision.isUp);
+  const times = isPatient ? { phases, stopMs: STOP_MS, settleMs } : hurried(phases);
   first.fail(new Error('the system was stopped before it had started'));
   // A start in progress gets only a short time to finish. After that its thread is terminated.
   const haltMs = first.isOver ? HALT_MS : HALT_HURRIED_MS;

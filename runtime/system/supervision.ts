@@ -74,7 +74,8 @@ export class Supervision {
   private timer: NodeJS.Timeout | undefined;
   private readonly grants: Grants;
   readonly first: FirstStart;
-  private isUp = false;
+  /** The actors in the foreground have started. */
+  isUp = false;
   private beganMs = 0;
 
   constructor(root: SupervisorSpec, population: Population, seed: number, on: SupervisionListener) {
