@@ -22,6 +22,7 @@ export const countsIn = (figures: readonly Figure[]): Counts => {
 };
 
 export const io: Io<DashboardConfig, Self, Commands> = (_config, port) => ({
+  close: () => {}, // A count only reads, so a stop need not wait for it.
   commands: {
     count: async () => {
       try {

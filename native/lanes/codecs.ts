@@ -4,7 +4,7 @@
  */
 import { isChoked } from './choking.ts';
 import type { Lane } from './lane.ts';
-import { decodeNested, encodeNested, tooLate, WORDS_MAX } from './nested.ts';
+import { decodeNested, encodeNested, tooLate, typeOf, WORDS_MAX } from './nested.ts';
 import { HANDLE_INDEX, HANDLE_MARK } from './slab.ts';
 
 /** The largest blob that is written into the lane itself. */
@@ -115,8 +115,8 @@ const writeBytes = (where: string, lane: Lane, value: Uint8Array, at: number, n:
 const blobRoom = (where: string, lane: Lane, value: Uint8Array): number => {
   const { length } = value;
   if (length <= BLOB_INLINE_BYTES) return (length + 7) & ~7;
-  if (length > BLOB_INLINE_BYTES && !ArrayBuffer.isView(value))
-    fail(where, `expected a Uint8Array, got ${typeof value}`);
+  if (length === undefined || !ArrayBuffer.isView(value))
+    fail(where, `expected a Uint8Array, got ${typeOf(value)}`);
   if (length > BLOB_BYTES_MAX) fail(where, `blob of ${length} bytes, limit ${BLOB_BYTES_MAX}`);
   const most = lane.slabs === undefined ? 0 : lane.slabs.ordinary * lane.slabs.bytes;
   if (length > most) fail(where, `blob of ${length} bytes, slabs hold ${most}`);
@@ -126,6 +126,7 @@ const blobRoom = (where: string, lane: Lane, value: Uint8Array): number => {
 const sharedRoom = (where: string, lane: Lane, value: Uint8Array): number => {
   const { length } = value;
   if (length <= SHARED_INLINE_BYTES) return (length + 7) & ~7;
+  if (length === undefined) fail(where, `expected a Uint8Array, got ${typeOf(value)}`);
   const most = lane.slabs?.bytes ?? 0;
   if (length > most) fail(where, `shared of ${length} bytes, limit ${most}`);
   return 8;

@@ -11,6 +11,18 @@ export const WORDS_MAX = 256;
 export const tooLate = (word: unknown): string =>
   `${String(word)} is not among the first ${WORDS_MAX} words of its oneOf: use atom`;
 
+/** Names the class of an object, such as `ArrayBuffer` or `Set`, and the type of any other value. */
+export const typeOf = (value: unknown): string =>
+  typeof value === 'object'
+    ? Object.prototype.toString.call(value).slice('[object '.length, -1)
+    : typeof value;
+
+/** A value without a length would arrive empty. */
+const withLength = <T extends ArrayLike<unknown>>(expected: string, value: T): T => {
+  if (value.length !== undefined) return value;
+  throw new RangeError(`expected ${expected}, got ${typeOf(value)}`);
+};
+
 type Codec = {
   /** Returns the bytes that a value takes. Throws a RangeError for a value that does not fit. */
   readonly size: (value: never) => number;
@@ -79,7 +91,7 @@ const fixedBytes = (size: number): Codec => ({
 /** The number of items in 4 bytes, followed by the items. */
 const listOf = (item: Codec): Codec => ({
   size: (values: readonly never[]) => {
-    if (values.length > LIST_ITEMS_MAX) {
+    if (withLength('an array', values).length > LIST_ITEMS_MAX) {
       throw new RangeError(`${values.length} items, limit ${LIST_ITEMS_MAX}`);
     }
     let size = 4;
@@ -233,7 +245,7 @@ const codecOf = (field: Field<unknown>): Codec => {
       return fixedBytes(size);
     case 'blob':
       return prefixed(
-        (value: Uint8Array) => value,
+        (value: Uint8Array) => withLength('a Uint8Array', value),
         (bytes) => bytes.slice(),
       );
     case 'str':

@@ -2,7 +2,7 @@
  * Turns any value into plain JSON data for display: bounded in depth, width and size, and without
  * secrets.
  */
-import { entriesShown, isSecret, MASK, redact } from '../topology/secrets.ts';
+import { entriesShown, isSecret, itemsShown, MASK, redact } from '../topology/secrets.ts';
 
 export type Bounds = {
   /** Levels of nesting. */
@@ -109,7 +109,7 @@ const entriesOf = (value: object, name: string): ReturnType<typeof entriesShown>
 };
 
 const inside = (value: object, name: string, walk: Walk): unknown => {
-  if (Array.isArray(value)) return list(value, value.length, walk);
+  if (Array.isArray(value)) return list(itemsShown(value, name), value.length, walk);
   if (value instanceof Set) return list(value, value.size, walk);
   if (value instanceof Map || value instanceof URLSearchParams) {
     return record(named(value), value.size, walk);

@@ -4,7 +4,7 @@
  * Functions are replaced by the place where they are, and whoever decodes them has to supply them.
  */
 
-import { entriesShown, isSecret, MASK, redact } from '../topology/secrets.ts';
+import { entriesShown, isSecret, itemsShown, MASK, redact } from '../topology/secrets.ts';
 import { setOwn } from './clone.ts';
 import type { FunctionNames } from './functions.ts';
 
@@ -118,7 +118,8 @@ const encode = (value: unknown, place: string, name: string, to: Writer): Encode
     encode(one, `${place}.${key}`, isSecret(name) ? name : key, to);
   if (isBytes(value)) return encodeBytes(value);
   // `map` would skip the empty places of a list, and JSON would turn them into null.
-  if (Array.isArray(value)) return Array.from(value, (one, k) => inner(one, String(k)));
+  if (Array.isArray(value))
+    return Array.from(itemsShown(value, name), (one, k) => inner(one, String(k)));
   if (value instanceof Map) {
     const of = [...value].map(([key, one], k) => [
       inner(key, `${k}`),

@@ -2,6 +2,7 @@
 import { type Declaration, isDelivery, isQuestion } from '#native/lanes/fields.ts';
 import { oncePer } from '#proto/once-per.ts';
 import type { Address } from '../actor.ts';
+import { isPlain } from '../flight/clone.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { Host } from './host.ts';
 
@@ -65,6 +66,12 @@ const HANDLERS = ['start', 'step', 'drain'] as const;
 /** The compiler accepts an async function where one without a result is expected. */
 export const warnOfAsync = (host: Host, mailbox: ActorContext): void => {
   const { core, self } = mailbox.actor;
+  if (mailbox.state instanceof Promise)
+    warnOnce(
+      host,
+      mailbox,
+      `init of ${self.name} is async, so the state is a promise. Await in the actor's io instead`,
+    );
   for (const name of HANDLERS) {
     if (core[name]?.constructor.name !== 'AsyncFunction') continue;
     const harm =
@@ -75,6 +82,27 @@ export const warnOfAsync = (host: Host, mailbox: ActorContext): void => {
       `${name} of ${self.name} is async, but is not awaited: ${harm}. Await in an io command instead`,
     );
   }
+};
+
+/** An arrow function may return anything by accident, such as a part of the state. */
+const isLike = (state: unknown, result: unknown): boolean => {
+  if (typeof result !== typeof state || state === null || result === null) return false;
+  if (typeof state !== 'object') return true;
+  if (!isPlain(state)) return false;
+  const [first] = Object.keys(result as object);
+  return first !== undefined && Object.hasOwn(state, first);
+};
+
+/** Only the first result of each incarnation is looked at, because that takes longer than a step. */
+const looked = new WeakSet<ActorContext>();
+
+/** The compiler also accepts a step that is written like a reducer. */
+export const warnOfNewState = (host: Host, mailbox: ActorContext, result: unknown): void => {
+  if (result === mailbox.state || looked.has(mailbox)) return;
+  looked.add(mailbox);
+  if (!isLike(mailbox.state, result)) return;
+  const text = `step of ${mailbox.actor.self.name} seems to return a new state, which is ignored: keep the state in an object, and change that`;
+  warnOnce(host, mailbox, text);
 };
 
 const IF_PLAIN = {

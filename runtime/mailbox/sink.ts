@@ -65,7 +65,7 @@ type Parts = ActorContext & {
 
 export class Sink {
   /** For each io command, the number of its promises that are pending. */
-  readonly running = new Map<string, number>();
+  private readonly running = new Map<string, number>();
   declare private readonly mailbox: Parts;
   declare private readonly host: Host;
   declare private readonly routes: Routes;
@@ -242,10 +242,11 @@ export class Sink {
   }
 
   io(command: string, argument: unknown): void {
-    const call = (this.mailbox.adapter?.commands as Commands | undefined)?.[command];
+    const commands = this.mailbox.adapter?.commands as Commands | undefined;
+    const call = commands?.[command];
     if (call === undefined)
       throw new TypeError(`${this.mailbox.path} has no io command ${command}`);
-    const promise = this.host.sight.command(this.mailbox, call, argument);
+    const promise = this.host.sight.command(this.mailbox, call.bind(commands), argument);
     if (promise === undefined) return;
     if (this.host.pool.viewed.length > 0) this.mailbox.calls.push(promise);
     const { running } = this;
@@ -253,6 +254,14 @@ export class Sink {
     promise.then(
       () => running.set(command, running.get(command)! - 1),
       (error: unknown) => this.host.crash(this.mailbox, `io ${command}`, error),
+    );
+  }
+
+  /** The io commands that are running, except those that are meant to run for ever. */
+  unfinished(): readonly string[] {
+    const { endlessCommands = [] } = this.mailbox.actor;
+    return [...this.running].flatMap(([name, count]) =>
+      count > 0 && !endlessCommands.includes(name) ? name : [],
     );
   }
 

@@ -14,6 +14,7 @@ import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Inbox } from './inbox.ts';
 import type { Received } from './message.ts';
+import { warnOfNewState } from './misuse.ts';
 import type { Owed } from './owed.ts';
 import type { Own, OwnMessages } from './own-messages.ts';
 import type { Receipts } from './receipts.ts';
@@ -212,7 +213,10 @@ export class Steps {
     flight.keep(message, state);
     if (pool.isUsed && pool.viewed.length > 0) flight.pass();
     if (isWatched) sight.step(mailbox, message);
-    else mailbox.actor.core.step(state, message, mailbox.fx, atMs);
+    else {
+      const result: unknown = mailbox.actor.core.step(state, message, mailbox.fx, atMs);
+      if (result !== undefined) warnOfNewState(this.host, mailbox, result);
+    }
   }
 
   /** The step has completed, so the deliveries that it confirmed count as handled. */

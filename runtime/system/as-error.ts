@@ -35,9 +35,33 @@ export type ErrorTexts = {
   readonly stack: string;
 };
 
+const CAUSES_MAX = 4;
+
+/**
+ * A line for each error behind this one, with its code and its place. Their messages are left out, because code often wraps an error
+ * for the very reason that it quotes a secret.
+ */
+const causesOf = (fault: Error): string => {
+  const chain = new Set([fault]);
+  for (const one of chain) {
+    const inner = one instanceof AggregateError ? [one.cause, one.errors].flat() : [one.cause];
+    for (const cause of inner)
+      if (cause instanceof Error && chain.size <= CAUSES_MAX) chain.add(cause);
+  }
+  const lineOf = ({ name, code, stack }: Error & { readonly code?: unknown }): string => {
+    const place = /\n {4}at .+/.exec(thrownText(stack))?.[0] ?? '';
+    return `\ncaused by ${thrownText(name)}${typeof code === 'string' ? ` ${code}` : ''}${place}`;
+  };
+  return [...chain].slice(1).map(lineOf).join('');
+};
+
 /** The parts of an Error may be anything too, for example after `Object.assign(error, response)`. */
 export const errorTexts = (fault: unknown): ErrorTexts => {
   if (!(fault instanceof Error)) return { name: '', message: thrownText(fault), stack: '' };
   const { name, message, stack } = fault;
-  return { name: thrownText(name), message: thrownText(message), stack: thrownText(stack ?? '') };
+  return {
+    name: thrownText(name),
+    message: thrownText(message),
+    stack: stack ? thrownText(stack) + causesOf(fault) : '',
+  };
 };

@@ -2,21 +2,19 @@
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Activity, BusyReason } from '../system/thread.ts';
 import { CAUSE } from '../trace/ring.ts';
-import { isDraining } from './draining.ts';
 
 const hasOwnMessages = ({ local }: Mailbox): boolean =>
   local.ahead > 0 || Iterator.from(local.pushed()).some(({ cause }) => cause !== CAUSE.timer);
 
 const reasonOf = (mailbox: Mailbox, epoch: number): BusyReason | undefined => {
-  const { actor, fx, held, backlogs } = mailbox;
-  const isEnding = mailbox.ending !== undefined || isDraining(mailbox);
-  if (isEnding || mailbox.rest === 'moving' || fx.starting.pending > 0) return 'lifecycle';
+  const { fx, held, backlogs } = mailbox;
+  if (mailbox.ending !== undefined || mailbox.rest === 'moving' || fx.starting.pending > 0)
+    return 'lifecycle';
   if (held.length > 0 || backlogs?.isEmpty === false) return 'backpressure';
   if (mailbox.asking.open > 0) return 'ask';
   if (mailbox.deliveries.pending > 0) return 'delivery';
-  for (const [name, count] of fx.running) {
-    if (count > 0 && !actor.endlessCommands?.includes(name)) return `io ${name}`;
-  }
+  const [command] = fx.unfinished();
+  if (command !== undefined) return `io ${command}`;
   if (mailbox.stashed.pending > 0) return 'stash';
   return hasOwnMessages(mailbox) || mailbox.mayHaveNews(epoch) ? 'messages' : undefined;
 };

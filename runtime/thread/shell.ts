@@ -2,6 +2,7 @@
  * Each thread has one shell. It drains lanes, steps cores, carries out their effects at once, and parks when idle. A pass handles
  * supervision changes, then held output, then data in quanta. Clock readings and publishing are batched.
  */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { performance } from 'node:perf_hooks'; // The global `performance` costs a lookup at each use.
 import { unixMs } from '#native/clock.ts';
 import type { Lane } from '#native/lanes/lane.ts';
@@ -130,7 +131,8 @@ export class Shell {
     this.soon();
   }
 
-  readonly run = (): void => {
+  /** Steps must not inherit the async context of whoever woke the shell, such as another actor's database transaction. */
+  readonly run = AsyncLocalStorage.bind((): void => {
     if (this.running || this.stopped || this.queued) return; // one drain loop only
     this.running = true;
     this.machine.wakers.disarm(this.thread); // run() may come from a timer while parked
@@ -146,7 +148,7 @@ export class Shell {
       return;
     }
     this.running = false;
-  };
+  });
 
   private readonly woken = (): void => {
     this.waiting = false;

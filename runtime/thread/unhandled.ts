@@ -6,6 +6,7 @@
 import { KEEPER } from '../durable/keeping.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
+import { warnOnce } from '../mailbox/misuse.ts';
 import { isTell } from '../mailbox/own-messages.ts';
 import { takeTold } from '../remote/leftovers.ts';
 import type { ActorPlace } from '../system/directory.ts';
@@ -36,6 +37,15 @@ const takeConfirmations = (keeper: Mailbox): void => {
   }
 };
 
+/** An io that has a `close` is trusted to finish or cancel its commands there. */
+const warnOfCommands = (mailbox: Mailbox, host: Host): void => {
+  if (mailbox.adapter?.close !== undefined) return;
+  for (const name of mailbox.fx.unfinished()) {
+    const text = `${mailbox.actor.self.name} has stopped during its io command ${name}, which may be cut off: await it in \`close\``;
+    warnOnce(host, mailbox, text);
+  }
+};
+
 /** Returns the function that has to be called with each actor of the thread when it is closed or has crashed. */
 export const unhandledOn = (
   host: Host,
@@ -50,6 +60,7 @@ export const unhandledOn = (
     else standIns.push(mailbox);
     const isOpen = !mailbox.closed && mailbox.adapter !== undefined;
     if (at === undefined && actor === KEEPER && isOpen) takeConfirmations(mailbox);
+    if (isOpen) warnOfCommands(mailbox, host);
     for (const standIn of standIns) reportRelayed(standIn, host);
   };
 };

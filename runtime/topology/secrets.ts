@@ -31,6 +31,9 @@ const TOKEN = new RegExp(`${TOKEN_MARK}(?=[\\w-]{0,42}[A-Z])[\\w-]{32}[\\w-]*`, 
 /** People paste a key where its file is asked for. Its line breaks may have become spaces or `\n`, and its end may be cut off. */
 const PRIVATE_KEY = /(-----BEGIN [A-Z ]{0,20}PRIVATE KEY-----)[\w+/=\s\\]+/g;
 
+/** A header of an HTTP message, as a request of Node keeps it. */
+const HEADER = /\r\n([\w-]+): [^\r\n]+/g;
+
 /** Parameters come before passwords, because an @ in one would be taken for the end of a password. */
 const masked = (text: string): string =>
   text
@@ -39,6 +42,7 @@ const masked = (text: string): string =>
     .replaceAll(PARAMETER, (all, mark: string, name: string) =>
       isSecret(name) ? `${mark}${name}=${MASK}` : all,
     )
+    .replaceAll(HEADER, (all, name: string) => (isSecret(name) ? `\r\n${name}: ${MASK}` : all))
     .replace(LEADING_PASSWORD, `$1:${MASK}@`)
     .replaceAll(PASSWORD, (all, user: string) => (all.endsWith('@') ? `${user}:${MASK}@` : all));
 
@@ -76,6 +80,15 @@ export const entriesShown = (
   }
   if (name !== 'webhook') return entries;
   return entries.map(([key, one]) => [key, key === 'url' ? serverOf(one) : one]);
+};
+
+/** The items of a list with this name. In `rawHeaders` of Node's HTTP messages, each value follows its name. */
+export const itemsShown = (list: readonly unknown[], name: string): readonly unknown[] => {
+  if (name !== 'rawHeaders') return list;
+  return list.map((one, k) => {
+    const header = list[k - 1];
+    return k % 2 === 1 && typeof header === 'string' && isSecret(header) ? MASK : one;
+  });
 };
 
 const DEPTH_MAX = 8;
@@ -119,7 +132,7 @@ const inside = (value: object, name: string, walk: Walk): unknown => {
   }
   if (Array.isArray(value)) {
     walk.left -= value.length;
-    return value.map((one) => shown(one, '', walk));
+    return itemsShown(value, name).map((one) => shown(one, '', walk));
   }
   const entries = entriesShown(value, name);
   walk.left -= entries.length;

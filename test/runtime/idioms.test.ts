@@ -1,0 +1,85 @@
+/** Everyday JavaScript either works in an actor, or is named as a mistake. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { bounded } from '#runtime/control/bounded.ts';
+import { encodeValue } from '#runtime/flight/encode.ts';
+import { redact } from '#runtime/topology/secrets.ts';
+import { actor, type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
+import { fixture } from './driver.ts';
+import { idioms } from './fixtures/idioms.ts';
+
+let system: TestSystem;
+beforeAll(async () => {
+  system = await testSystem([actor('idioms', fixture('idioms'))]);
+});
+afterAll(() => system.end());
+
+const logged = (words: RegExp) =>
+  until(() =>
+    system.seen.flatMap((e) => (e.kind === 'log' ? e.text : [])).find((text) => words.test(text)),
+  );
+
+test('a command may be a method, and its transaction does not reach the next command', async () => {
+  await system.tell(idioms, { kind: 'transact' });
+  expect(await logged(/^transaction/)).toBe('transaction: undefined');
+});
+
+test('a step that returns a new state is named', async () => {
+  await system.tell(idioms, { kind: 'reduce' });
+  expect(await logged(/new state/)).toMatch(/^step of idioms/);
+});
+
+test('an object with valueOf reaches the program as its number', async () => {
+  expect(await system.ask(idioms, { kind: 'price' }, PATIENCE_MS)).toMatchObject({
+    value: { value: 5 },
+  });
+});
+
+test.each([
+  ['blob', new ArrayBuffer(3), 'a Uint8Array, got ArrayBuffer'],
+  ['shared', new ArrayBuffer(3), 'a Uint8Array, got ArrayBuffer'],
+  ['nested', new Blob(['abc']), 'a Uint8Array, got Blob'],
+  ['list', new Set(['a']), 'an array, got Set'],
+])('a %s value that would arrive empty is refused', async (kind, value, text) => {
+  await expect(system.tell(idioms, { kind, value } as never)).rejects.toThrow(
+    `${kind}.value: expected ${text}`,
+  );
+});
+
+test('a crash names the causes of its error, without their messages', async () => {
+  await system.tell(idioms, { kind: 'fetch' });
+  const { crash } = await until(() => system.seen.find((event) => event.kind === 'crash'));
+  expect(crash.stack.match(/^caused by.*/gm)).toEqual([
+    'caused by AggregateError',
+    'caused by Error ECONNREFUSED',
+  ]);
+  expect(crash.stack).not.toContain('hush');
+});
+
+test('a stop names a running command that no close waits for', async () => {
+  await system.tell(idioms, { kind: 'save' });
+  await expect.poll(() => system.whenIdle(0)).toMatchObject({ busy: [{ reason: 'io save' }] });
+  await system.inside.restart('idioms');
+  expect(await logged(/cut off/)).toContain('its io command save');
+});
+
+test("the credentials in Node's HTTP requests are masked wherever values are shown", () => {
+  const request = {
+    rawHeaders: [
+      'Authorization',
+      'Bearer hush',
+      'Vary',
+      'Cookie',
+      'Host',
+      'shop',
+      'Cookie',
+      'id=hush',
+    ],
+    _header: 'GET / HTTP/1.1\r\nX-Api-Key: hush\r\nHost: shop\r\n\r\n',
+  };
+  const bounds = { depthMax: 5, entriesMax: 50, textMax: 500, valuesMax: 100 };
+  for (const shown of [redact(request), bounded(request, bounds), encodeValue(request)]) {
+    expect(JSON.stringify(shown)).not.toContain('hush');
+    expect(JSON.stringify(shown)).toMatch(/"Host","shop".*Host: shop/);
+  }
+});
