@@ -3,6 +3,7 @@ import { setEnvironmentData } from 'node:worker_threads';
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { at, type System, type SystemOptions, startSystem } from '#runtime/library.ts';
+import { type Observed, whenIdle } from '#runtime/system/quiescence.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
@@ -165,6 +166,33 @@ test('a shutdown does not wait for room at a source that has stopped', async () 
   });
   expect((await system.stop()).late).toEqual([]);
   expect([system.logged, system.deadLetters().total]).toEqual([[], 100]);
+});
+
+test('what a drain of the last phase tells is handled before the actors are closed', async () => {
+  const drains = ['tell b', ...new Array<string>(1000).fill('slow')];
+  const children = [
+    line('a', { peers: ['b'], drains }),
+    line('b', {}, { module: fixture('courier-undrained') }),
+  ];
+  await (await open({ children, settleMs: PATIENCE_MS })).stop();
+  expect(arrived()).toBe(1);
+});
+
+test('an actor that is idle at each look, but takes steps in between, is busy', async () => {
+  let steps = 0;
+  const thread = {
+    ...{ alive: () => true, waitedMs: () => 0, eventsRead: async () => {} },
+    control: { activity: async () => new Map([[0, { steps: Math.min(steps++, 1) }]]) },
+  };
+  const population = {
+    members: [{ place: { index: 0, path: 'a' }, state: 'running' }],
+    ...{ threads: () => [thread], thread: () => thread, census: { proxies: () => [] } },
+    ...{ isGone: () => false, incarnation: () => 0, depth: () => 0 },
+  };
+  const rest = { children: { changing: () => [] }, callsAt: () => 0, isStopping: () => false };
+  const observed = { population, ...rest } as unknown as Observed;
+  expect(await whenIdle(observed, 0)).toMatchObject({ busy: [{ path: 'a' }] });
+  expect(await whenIdle(observed, 0)).toEqual({ ok: true });
 });
 
 test('settleMs applies before the actors in the background have started', async () => {
