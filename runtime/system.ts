@@ -31,7 +31,7 @@ import { isOutdated, type Member } from './system/member.ts';
 import { Population } from './system/population.ts';
 import { type ProgramCalls, programCalls } from './system/program-calls.ts';
 import { ProgramTells } from './system/program-tells.ts';
-import { busyInShutdown, type Observed, whenIdle } from './system/quiescence.ts';
+import { busyAfter, type Observed, whenIdle } from './system/quiescence.ts';
 import { openRecord } from './system/record.ts';
 import type { Stopped, System } from './system/running-system.ts';
 import { haltForShutdown, shutDown } from './system/shutdown.ts';
@@ -368,7 +368,7 @@ class Running {
       report: (event) => this.report(event),
       ended: (member) => this.drains.wait(member),
       told: (member) => this.tells.begun(member),
-      busyAfter: (deadlineMs) => busyInShutdown(this.observed, deadlineMs),
+      busyAfter: (deadlineMs) => busyAfter(this.observed, deadlineMs),
     });
     this.tells.end();
     this.letters.end();

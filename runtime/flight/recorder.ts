@@ -241,10 +241,7 @@ export class FlightRecorder implements Tape {
     if (this.copy !== undefined) return { known: true, state: this.copy.state };
     const config = cloneState(this.config, LIMITS);
     if (!config.ok) return { known: false, why: `its config cannot be copied: ${config.why}` };
-    // It may also share parts with a constant of its module, as in `{ ...initial }`.
-    const fresh = this.actor.core.init(config.value);
-    const copy = cloneState(fresh, LIMITS, () => this.hidesState());
-    return { known: true, state: copy.ok ? copy.value : fresh };
+    return { known: true, state: this.actor.core.init(config.value) };
   }
 
   /** Asked only of a state with functions, because it runs `init` twice. */

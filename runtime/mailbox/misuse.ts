@@ -1,4 +1,5 @@
 /** Refuses or warns of mistakes in a core, above all the ways of sending that the types forbid, for programs that no compiler checks. */
+import { types } from 'node:util';
 import { type Declaration, isDelivery, isQuestion } from '#native/lanes/fields.ts';
 import { oncePer } from '#proto/once-per.ts';
 import type { Address } from '../actor.ts';
@@ -88,9 +89,9 @@ export const warnOfAsync = (host: Host, mailbox: ActorContext): void => {
 const isLike = (state: unknown, result: unknown): boolean => {
   if (typeof result !== typeof state || state === null || result === null) return false;
   if (typeof state !== 'object') return true;
-  if (!isPlain(state)) return false;
-  const [first] = Object.keys(result as object);
-  return first !== undefined && Object.hasOwn(state, first);
+  if ([state, result].some((one) => types.isProxy(one) || !isPlain(one as object))) return false;
+  const keys = Object.keys(state);
+  return keys.length > 0 && keys.every((key) => Object.hasOwn(result as object, key));
 };
 
 /** Only the first result of each incarnation is looked at, because that takes longer than a step. */

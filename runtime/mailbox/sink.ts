@@ -3,6 +3,7 @@
  * into lanes. There is one object for each actor, reused for every step.
  */
 
+import { AsyncResource } from 'node:async_hooks';
 import type { Protocol } from '#native/lanes/layout.ts';
 import { err } from '#proto/result.ts';
 import type {
@@ -246,7 +247,10 @@ export class Sink {
     const call = commands?.[command];
     if (call === undefined)
       throw new TypeError(`${this.mailbox.path} has no io command ${command}`);
-    const promise = this.host.sight.command(this.mailbox, call.bind(commands), argument);
+    // What a command enters with `AsyncLocalStorage.enterWith` ends with this scope, and so does not reach the next steps.
+    const scoped = (given: unknown) =>
+      new AsyncResource('io').runInAsyncScope(call, commands, given);
+    const promise = this.host.sight.command(this.mailbox, scoped, argument);
     if (promise === undefined) return;
     if (this.host.pool.viewed.length > 0) this.mailbox.calls.push(promise);
     const { running } = this;

@@ -48,11 +48,19 @@ const causesOf = (fault: Error): string => {
     for (const cause of inner)
       if (cause instanceof Error && chain.size <= CAUSES_MAX) chain.add(cause);
   }
-  const lineOf = ({ name, code, stack }: Error & { readonly code?: unknown }): string => {
-    const place = /\n {4}at .+/.exec(thrownText(stack))?.[0] ?? '';
+  const lineOf = ({ name, code, message, stack }: Error & { readonly code?: unknown }): string => {
+    const place = /\n {4}at .+/.exec(thrownText(stack).replace(`: ${message}`, ''))?.[0] ?? '';
     return `\ncaused by ${thrownText(name)}${typeof code === 'string' ? ` ${code}` : ''}${place}`;
   };
   return [...chain].slice(1).map(lineOf).join('');
+};
+
+const withCauses = (stack: string, fault: Error): string => {
+  try {
+    return stack + causesOf(fault);
+  } catch {
+    return stack; // A getter has thrown, which must not hide the error itself.
+  }
 };
 
 /** The parts of an Error may be anything too, for example after `Object.assign(error, response)`. */
@@ -62,6 +70,6 @@ export const errorTexts = (fault: unknown): ErrorTexts => {
   return {
     name: thrownText(name),
     message: thrownText(message),
-    stack: stack ? thrownText(stack) + causesOf(fault) : '',
+    stack: stack ? withCauses(thrownText(stack), fault) : '',
   };
 };

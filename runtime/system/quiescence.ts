@@ -5,7 +5,6 @@
  */
 import { pause } from '#native/pause.ts';
 import { withDeadline } from '../thread/port.ts';
-import type { Children } from './children.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
 import type { Activity, BusyReason } from './thread.ts';
@@ -18,7 +17,7 @@ export type IdleOutcome =
 
 export type Observed = {
   readonly population: Population;
-  readonly children: Children;
+  readonly children: { changing(): readonly string[] };
   /** The number of the program's tells and questions that are open at this actor. */
   readonly callsAt: (member: Member) => number;
   readonly isStopping: () => boolean;
@@ -92,32 +91,22 @@ const busyNow = async (observed: Observed, leftMs: number): Promise<readonly Bus
   return busyIn(second).length > 0 ? busyIn(second) : steppedBetween(first, second);
 };
 
-/** Resolves to an empty list as soon as `look` finds one, and at the deadline to the busy actors. */
-const busyAfter = async (
-  { population }: Observed,
+/** Resolves to an empty list as soon as the actors are idle or `isOver` is true, and at the deadline to the busy actors. */
+export const busyAfter = async (
+  observed: Observed,
   deadlineMs: number,
-  look: (leftMs: number) => Promise<readonly Busy[]>,
+  isOver = (): boolean => false,
 ): Promise<readonly Busy[]> => {
   const untilMs = performance.now() + deadlineMs;
-  for (;;) {
-    const busy = await look(untilMs - performance.now());
+  while (!isOver()) {
+    const busy = await busyNow(observed, untilMs - performance.now());
     const leftMs = untilMs - performance.now();
     if (busy.length === 0 || leftMs <= 0) return busy;
-    await pause(Math.min(leftMs, PAUSE_MS.least + PAUSE_MS.perActor * population.members.length));
+    const actors = observed.population.members.length;
+    await pause(Math.min(leftMs, PAUSE_MS.least + PAUSE_MS.perActor * actors));
   }
+  return [];
 };
-
-/** Actors that have drained or crashed are ended for good meanwhile. Otherwise their senders would wait for them in vain. */
-export const busyInShutdown = (observed: Observed, deadlineMs: number): Promise<readonly Busy[]> =>
-  busyAfter(observed, deadlineMs, (leftMs) => {
-    const { population } = observed;
-    for (const member of population.members) {
-      const isOver = member.state === 'stopped' || member.state === 'failed';
-      if (isOver && member.place.at === undefined && !population.isGone(member))
-        population.end(member, true);
-    }
-    return busyNow(observed, leftMs);
-  });
 
 export const checkDuration = (name: string, ms: number): void => {
   if (typeof ms === 'number' && ms >= 0) return;
@@ -127,9 +116,7 @@ export const checkDuration = (name: string, ms: number): void => {
 export const whenIdle = async (observed: Observed, deadlineMs: number): Promise<IdleOutcome> => {
   checkDuration('whenIdle', deadlineMs);
   const { isStopping } = observed;
-  const busy = await busyAfter(observed, deadlineMs, async (leftMs) =>
-    isStopping() ? [] : busyNow(observed, leftMs),
-  );
+  const busy = await busyAfter(observed, deadlineMs, isStopping);
   if (isStopping()) return { ok: false, error: 'stopped', busy: [] };
   return busy.length === 0 ? { ok: true } : { ok: false, error: 'timeout', busy };
 };

@@ -142,7 +142,10 @@ const membersIn = ({ members }: Population, phase: string): readonly Member[] =>
 /** A warning names this many busy actors. */
 const NAMED_MAX = 5;
 
-/** Lets the actors finish their messages, and returns the time that this took. */
+/**
+ * Lets the actors finish their messages, and returns the time that this took. Those that have drained are not declared gone yet, although
+ * their senders then wait in vain. Otherwise a sender would work off its whole durable backlog against failures.
+ */
 const settle = async (settleMs: number, on: ShutdownListener): Promise<number> => {
   const beganMs = performance.now();
   const busy = await on.busyAfter(settleMs);

@@ -40,10 +40,13 @@ const takeConfirmations = (keeper: Mailbox): void => {
 /** An io that has a `close` is trusted to finish or cancel its commands there. */
 const warnOfCommands = (mailbox: Mailbox, host: Host): void => {
   if (mailbox.adapter?.close !== undefined) return;
-  for (const name of mailbox.fx.unfinished()) {
-    const text = `${mailbox.actor.self.name} has stopped during its io command ${name}, which may be cut off: await it in \`close\``;
-    warnOnce(host, mailbox, text);
-  }
+  // Promises that the last step has left already settled are counted first.
+  queueMicrotask(() => {
+    for (const name of mailbox.fx.unfinished()) {
+      const text = `${mailbox.actor.self.name} has stopped during its io command ${name}, which may be cut off: await it in \`close\``;
+      warnOnce(host, mailbox, text);
+    }
+  });
 };
 
 /** Returns the function that has to be called with each actor of the thread when it is closed or has crashed. */

@@ -1,7 +1,9 @@
 /** Everyday JavaScript either works in an actor, or is named as a mistake. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { bounded } from '#runtime/control/bounded.ts';
 import { encodeValue } from '#runtime/flight/encode.ts';
+import { warnOfNewState } from '#runtime/mailbox/misuse.ts';
+import { errorTexts } from '#runtime/system/as-error.ts';
 import { redact } from '#runtime/topology/secrets.ts';
 import { actor, type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
@@ -19,9 +21,30 @@ const logged = (words: RegExp) =>
     system.seen.flatMap((e) => (e.kind === 'log' ? e.text : [])).find((text) => words.test(text)),
   );
 
-test('a command may be a method, and its transaction does not reach the next command', async () => {
-  await system.tell(idioms, { kind: 'transact' });
-  expect(await logged(/^transaction/)).toBe('transaction: undefined');
+test.each(['transact', 'enter'] as const)(
+  'the transaction of the method %s does not reach the next command',
+  async (kind) => {
+    const before = system.seen.length;
+    await system.tell(idioms, { kind });
+    const line = await until(() => system.seen.slice(before).find((event) => event.kind === 'log'));
+    expect(line.text).toBe('transaction: undefined');
+  },
+);
+
+test('a cause that cannot be read does not hide its error', () => {
+  const error = Object.defineProperty(new Error('real'), 'cause', { get: () => JSON.parse('') });
+  expect(errorTexts(error).stack).toBe(error.stack);
+});
+
+test('what a step returns by accident is neither read nor named', () => {
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  const log = vi.fn();
+  for (const result of [proxy, new Uint8Array(1), { 0: 1 }, 7, null]) {
+    const mailbox = { state: { 0: 0, length: 0 }, actor: { self: idioms } };
+    warnOfNewState({ log } as never, mailbox as never, result);
+  }
+  expect(log).not.toHaveBeenCalled();
 });
 
 test('a step that returns a new state is named', async () => {

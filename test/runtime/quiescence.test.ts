@@ -154,18 +154,15 @@ test('with settleMs a shutdown stops the sources, and finishes the backlog and w
   expect([arrived(), system.deadLetters().total]).toEqual([1500, 0]);
 });
 
-test('a shutdown does not wait for room at a source that has stopped', async () => {
-  const source = line('source', {}, { ...WITH_A, phase: 'sources', mailbox: { depth: 16 } });
-  const drains = ['times 100', 'tell source'];
+test('a delivery to an actor that has drained stays pending, and its sender is named', async () => {
+  const drains = ['tell a', 'deliver source'];
+  const source = line('source', { peers: ['a'], drains }, { ...WITH_A, phase: 'sources' });
   const system = await open({
-    settleMs: PATIENCE_MS,
-    children: [
-      line('a', { peers: ['source'] }),
-      { ...source, config: { peers: ['a'], drains: ['tell a', ...drains] } },
-    ],
+    settleMs: 500,
+    children: [line('a', { peers: ['source'] }), source],
   });
-  expect((await system.stop()).late).toEqual([]);
-  expect([system.logged, system.deadLetters().total]).toEqual([[], 100]);
+  await system.stop();
+  expect(system.logged.join()).toContain('busy after settleMs: a (');
 });
 
 test('what a drain of the last phase tells is handled before the actors are closed', async () => {

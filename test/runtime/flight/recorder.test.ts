@@ -185,20 +185,22 @@ test('steps are not repeated on what a state has taken from its config', () => {
   expect(countedIn(new Map([[1, counters()]]), (map) => map.get(1)!).count).toBe(2);
 });
 
-test('steps are repeated neither on the objects of messages nor on constants that init has used', () => {
-  const [initial, row] = [{ items: [] as number[] }, { balance: 100 }];
-  const step = (state: typeof initial, message: { row: typeof row }) => {
-    state.items.push(1);
+test('steps are not repeated on the objects of messages', () => {
+  const row = { balance: 100 };
+  const step = (_: null, message: { row: typeof row }) => {
     message.row.balance -= 10;
   };
-  const core = { init: () => ({ ...initial }), step };
-  const flight = new FlightRecorder({ ...fragile, core }, config, 16, free);
+  const flight = new FlightRecorder(
+    { ...fragile, core: { init: () => null, step } },
+    config,
+    16,
+    free,
+  );
   const paid = { kind: 'paid', row, error: new Error('kept as it is') };
-  flight.keep(paid, initial);
-  step(initial, paid);
-  flight.keep(add(1), initial);
-  expect(flight.before().known).toBe(true);
-  expect([initial, row]).toEqual([{ items: [1] }, { balance: 90 }]);
+  flight.keep(paid, null);
+  step(null, paid);
+  flight.keep(add(1), null);
+  expect([flight.before().known, row]).toEqual([true, { balance: 90 }]);
   Object.assign(paid, { row: new (class {})() });
   expect(flight.before()).toMatchObject({
     why: 'a message cannot be copied: an object of a class',
