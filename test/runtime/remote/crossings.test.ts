@@ -44,6 +44,8 @@ const ask = (from: Name, whom: Name, size = 0): Promise<string> =>
 
 const openPair = async (limits?: Limits) => {
   const network = fakeNetwork(random(1));
+  // A connected node that is short of credit keeps setting a timer, which would spin under the fake timers of later files.
+  onTestFinished(() => network.cut('home', 'away').then(() => network.cut('away', 'home')));
   const errors: string[] = [];
   const notes: Record<string, number[]> = { ann: [], amy: [], bob: [], ben: [] };
   const jobs: number[] = [];
