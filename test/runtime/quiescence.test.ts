@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { at, type System, type SystemOptions, startSystem } from '#runtime/library.ts';
 import { type Observed, whenIdle } from '#runtime/system/quiescence.ts';
 import { until } from '#test/kit/actors/system.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { fixture } from './driver.ts';
@@ -205,6 +206,18 @@ test('a start that the program has not awaited is work', async () => {
   void system.start(courier, { ...line('a'), under: 'group' });
   await system.whenIdle(PATIENCE_MS);
   expect(system.metrics().actors).toMatchObject([{ state: 'running' }]);
+});
+
+test('a mailbox that keeps reading its topic is idle, unless a delivery waits for the broker', async () => {
+  const children = [
+    line('a', { peers: ['b'] }),
+    line('b', {}, { ...WITH_A, durable: { topic: 'jobs' } }),
+  ];
+  const system = await open({ children, kafka: { brokers: [`127.0.0.1:${await freePort()}`] } });
+  expect(await system.whenIdle(PATIENCE_MS)).toEqual({ ok: true });
+  await send(system, 'a', 'deliver b');
+  const busy = expect.arrayContaining([{ path: 'a', reason: 'delivery' }]);
+  await expect.poll(() => system.whenIdle(0)).toMatchObject({ busy });
 });
 
 test('another node keeps this one busy only while messages wait for it', async () => {
