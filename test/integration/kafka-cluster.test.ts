@@ -3,7 +3,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Kafka as Client } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { partitionOf } from '#runtime/bus/driver.ts';
-import type { NewTopics } from '#runtime/bus/kafka/settings.ts';
+import { kafkaTypeOf, UNKNOWN_TOPIC } from '#runtime/bus/kafka/faults.ts';
+import { openLink } from '#runtime/bus/kafka/link.ts';
+import type { KafkaSettings, NewTopics } from '#runtime/bus/kafka/settings.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { KAFKA_VERSIONS, kafkaNeeds } from '#test/kit/kafka/broker.ts';
@@ -89,18 +91,25 @@ describe.skipIf(kafkaNeeds() !== '')(
       }
     };
     /** The broker that is asked may not have heard of a new topic yet. */
-    const metadataOf = (topic: string) =>
+    const onceKnown = <T>(ask: () => Promise<T>): Promise<T> =>
       until(() =>
-        admin((one) => one.fetchTopicMetadata({ topics: [topic] })).catch((fault) => {
-          if (fault.type !== 'UNKNOWN_TOPIC_OR_PARTITION') throw fault;
+        ask().catch((fault) => {
+          if (kafkaTypeOf(fault) !== UNKNOWN_TOPIC) throw fault;
           return undefined;
         }),
       );
+    const metadataOf = (topic: string) =>
+      onceKnown(() => admin((one) => one.fetchTopicMetadata({ topics: [topic] })));
+    /** A plain client of kafkajs refuses the whole answer if a partition has no leader. */
     const leadersOf = async (topic: string): Promise<readonly number[]> => {
-      const { topics } = await metadataOf(topic);
-      // The answer has them in any order.
-      const partitions = topics[0]!.partitions.toSorted((a, b) => a.partitionId - b.partitionId);
-      return partitions.map(({ leader }) => leader);
+      const settings: Partial<KafkaSettings> = {
+        brokers: cluster.addresses,
+        clientId: 'test',
+        requestMs: 60_000,
+        now: Date.now,
+      };
+      const link = openLink(settings as KafkaSettings);
+      return onceKnown(() => link.place(topic)).finally(link.close);
     };
     const inSync = async (topic: string): Promise<readonly number[]> => {
       const { topics } = await metadataOf(topic);
