@@ -40,6 +40,9 @@ export const isRunning = (pid: number): boolean => {
   return fields[FIELD.state] !== 'Z' || Number(fields[FIELD.threads]) > 1;
 };
 
+/** Whether a thread is blocked, and so neither runs nor waits for a processor. /proc takes its id like a pid. */
+export const isSleeping = (thread: number): boolean => fieldsOf(thread)[FIELD.state] === 'S';
+
 /** How many files this process may have open; undefined if the kernel does not tell. */
 export const openFilesMax = (): number | undefined => {
   try {

@@ -26,17 +26,6 @@ export const waitedMs = (thread: number): number => {
   }
 };
 
-/** Whether a thread of this process is blocked, and so neither runs nor waits for a processor. See stat in proc(5). */
-export const isSleeping = (thread: number): boolean => {
-  const { readFileSync } = process.getBuiltinModule('node:fs');
-  try {
-    const stat = readFileSync(`/proc/self/task/${thread}/stat`, 'latin1');
-    return stat[stat.lastIndexOf(')') + 2] === 'S';
-  } catch {
-    return false; // The thread has exited, or has not recorded its id.
-  }
-};
-
 /**
  * Sets the nice value (-20..19) of the calling thread and of the programs that it starts. A positive value lowers the priority
  * permanently, and a negative one raises it. Returns false and changes nothing if raising is not permitted (it needs root or

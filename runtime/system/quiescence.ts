@@ -86,9 +86,11 @@ const steppedBetween = (first: Wave, second: Wave): readonly Busy[] =>
 const busyNow = async (observed: Observed, leftMs: number): Promise<readonly Busy[]> => {
   const ms = Math.min(ANSWER_MS.most, Math.max(ANSWER_MS.least, leftMs / 2));
   const first = await waveOf(observed, ms);
-  if (busyIn(first).length > 0) return busyIn(first);
+  const busyFirst = busyIn(first);
+  if (busyFirst.length > 0) return busyFirst;
   const second = await waveOf(observed, ms);
-  return busyIn(second).length > 0 ? busyIn(second) : steppedBetween(first, second);
+  const busySecond = busyIn(second);
+  return busySecond.length > 0 ? busySecond : steppedBetween(first, second);
 };
 
 /** Resolves to an empty list as soon as the actors are idle or `isOver` is true, and at the deadline to the busy actors. */

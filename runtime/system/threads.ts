@@ -13,7 +13,7 @@ import {
   waitedForProcessorMs,
 } from '#native/custody.ts';
 import { openWakers } from '#native/lanes/wakers.ts';
-import { isSleeping } from '#native/processor.ts';
+import { isSleeping } from '#native/processes.ts';
 import type { LogFields } from '../actor.ts';
 import { madeBundle } from '../bundle/folder.js';
 import { inSources } from '../bundle/stacks.ts';
