@@ -4,7 +4,7 @@
  */
 import { isChoked } from './choking.ts';
 import type { Lane } from './lane.ts';
-import { decodeNested, encodeNested, tooLate, typeOf, WORDS_MAX } from './nested.ts';
+import { decodeNested, encodeNested, holdsBytes, tooLate, typeOf, WORDS_MAX } from './nested.ts';
 import { HANDLE_INDEX, HANDLE_MARK } from './slab.ts';
 
 /** The largest blob that is written into the lane itself. */
@@ -31,7 +31,7 @@ const fail = (where: string, what: string): never => {
  * corrupt the lane.
  */
 const textBound = (where: string, text: string): number => {
-  if (typeof text !== 'string') return fail(where, `expected text, got ${typeof text}`);
+  if (typeof text !== 'string') return fail(where, `expected text, got ${typeOf(text)}`);
   const bound = text.length * 3;
   if (bound <= 1024) return bound;
   const size = Buffer.byteLength(text);
@@ -98,7 +98,11 @@ const readBytes = (lane: Lane, at: number, n: number): Uint8Array => {
   return out;
 };
 
+const notBytes = (where: string, value: unknown): never =>
+  fail(where, `expected a Uint8Array, got ${typeOf(value)}`);
+
 const checkBytes = (where: string, value: Uint8Array, n: number): void => {
+  if (!holdsBytes(value)) notBytes(where, value);
   if (value.length !== n) fail(where, `expected ${n} bytes, got ${value.length}`);
 };
 
@@ -113,10 +117,10 @@ const writeBytes = (where: string, lane: Lane, value: Uint8Array, at: number, n:
  * Returns the room that a blob needs in the record: its bytes, or a handle for each of its slabs.
  */
 const blobRoom = (where: string, lane: Lane, value: Uint8Array): number => {
+  if (!holdsBytes(value)) notBytes(where, value);
   const { length } = value;
   if (length <= BLOB_INLINE_BYTES) return (length + 7) & ~7;
-  if (length === undefined || !ArrayBuffer.isView(value))
-    fail(where, `expected a Uint8Array, got ${typeOf(value)}`);
+  if (!ArrayBuffer.isView(value)) notBytes(where, value);
   if (length > BLOB_BYTES_MAX) fail(where, `blob of ${length} bytes, limit ${BLOB_BYTES_MAX}`);
   const most = lane.slabs === undefined ? 0 : lane.slabs.ordinary * lane.slabs.bytes;
   if (length > most) fail(where, `blob of ${length} bytes, slabs hold ${most}`);
@@ -124,9 +128,9 @@ const blobRoom = (where: string, lane: Lane, value: Uint8Array): number => {
 };
 
 const sharedRoom = (where: string, lane: Lane, value: Uint8Array): number => {
+  if (!holdsBytes(value)) notBytes(where, value);
   const { length } = value;
   if (length <= SHARED_INLINE_BYTES) return (length + 7) & ~7;
-  if (length === undefined) fail(where, `expected a Uint8Array, got ${typeOf(value)}`);
   const most = lane.slabs?.bytes ?? 0;
   if (length > most) fail(where, `shared of ${length} bytes, limit ${most}`);
   return 8;
@@ -216,7 +220,21 @@ const readShared = (lane: Lane, at: number, head: number): Uint8Array => {
  * field.
  */
 const checkU32 = (where: string, value: number): number =>
-  value >>> 0 === value ? value : fail(where, `${value} is not an unsigned 32-bit integer`);
+  typeof value === 'number' && value >>> 0 === value ? value : notU32(where, value);
+
+const notU32 = (where: string, value: unknown): never =>
+  typeof value === 'number' || value === undefined
+    ? fail(where, `${value} is not an unsigned 32-bit integer`)
+    : fail(where, `expected a number, got ${typeOf(value)}`);
+
+const checkI64 = (where: string, value: bigint): bigint => {
+  if (typeof value === 'bigint') return value;
+  try {
+    return BigInt.asIntN(64, value); // This accepts the digits that database drivers return.
+  } catch {
+    return fail(where, `expected a bigint, got ${typeOf(value)}`);
+  }
+};
 
 const checkOne = (where: string, value: number, given: unknown): number =>
   value >>> 0 < WORDS_MAX
@@ -244,6 +262,7 @@ export const codecs = {
   readShared,
   checkBytes,
   checkU32,
+  checkI64,
   checkOne,
   tooLarge,
   encodeNested,

@@ -118,9 +118,10 @@ const fixedFields = (w: Writer, fields: Fields, names: readonly string[]): void 
   const of = (...codes: string[]) => names.filter((n) => codes.includes(fields[n]!.code));
   for (const n of of('f64', 'i64')) {
     const array = fields[n]!.code === 'f64' ? 'f' : 'g';
-    w.write.push(`${array}[q+${w.at / 8}]=m.${n};`);
+    const given = array === 'f' ? `m.${n}` : `H.checkI64(${w.where(n)},m.${n})`;
+    w.write.push(`${array}[q+${w.at / 8}]=${given};`);
     w.read.set(n, `${array}[q+${w.at / 8}]`);
-    w.checks.push(`const N$${n}=${array === 'f' ? `+m.${n}` : `BigInt.asIntN(64,m.${n})`};`);
+    w.checks.push(`const N$${n}=${array === 'f' ? '+' : ''}${given};`);
     w.copies.set(n, `N$${n}`);
     w.at += 8;
   }

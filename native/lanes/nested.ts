@@ -13,14 +13,29 @@ export const tooLate = (word: unknown): string =>
 
 /** Names the class of an object, such as `ArrayBuffer` or `Set`, and the type of any other value. */
 export const typeOf = (value: unknown): string =>
-  typeof value === 'object'
-    ? Object.prototype.toString.call(value).slice('[object '.length, -1)
-    : typeof value;
+  value === null
+    ? 'null'
+    : typeof value === 'object'
+      ? Object.prototype.toString.call(value).slice('[object '.length, -1)
+      : typeof value;
 
 /** A value without a length would arrive empty. */
-const withLength = <T extends ArrayLike<unknown>>(expected: string, value: T): T => {
-  if (value.length !== undefined) return value;
-  throw new RangeError(`expected ${expected}, got ${typeOf(value)}`);
+const lengthOf = (values: ArrayLike<unknown>): number => {
+  if (values?.length !== undefined) return values.length;
+  throw new RangeError(`expected an array, got ${typeOf(values)}`);
+};
+
+const isByte = (item: unknown): boolean =>
+  typeof item === 'number' && Number.isInteger(item) && item >= -128 && item <= 255;
+
+/** A list of bytes, signed or not, can stand for a Uint8Array. A text or a Float32Array would arrive garbled. */
+export const holdsBytes = (value: ArrayLike<unknown> | null | undefined): boolean =>
+  value instanceof Uint8Array ||
+  (typeof value?.length === 'number' && Array.prototype.every.call(value, isByte));
+
+const asBytes = (value: Uint8Array): Uint8Array => {
+  if (holdsBytes(value)) return value;
+  throw new RangeError(`expected a Uint8Array, got ${typeOf(value)}`);
 };
 
 type Codec = {
@@ -68,14 +83,22 @@ const prefixed = <T>(
   },
 });
 
+/** `Buffer.from` would take each item of an array for a byte. */
+const asText = (value: string): string => {
+  if (typeof value === 'string') return value;
+  const isConvertible = Array.isArray(value) ? holdsBytes(value) : Object(value) === value;
+  if (isConvertible) return value;
+  throw new RangeError(`expected text, got ${typeOf(value)}`);
+};
+
 const text = prefixed(
-  (value: string) => Buffer.from(value),
+  (value: string) => Buffer.from(asText(value)),
   (bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(),
 );
 
 const fixedBytes = (size: number): Codec => ({
   size: (value: Uint8Array) => {
-    if (value.length === size) return size;
+    if (asBytes(value).length === size) return size;
     throw new RangeError(`expected ${size} bytes, got ${value.length}`);
   },
   write: (value: Uint8Array, _view, bytes, at) => {
@@ -91,7 +114,7 @@ const fixedBytes = (size: number): Codec => ({
 /** The number of items in 4 bytes, followed by the items. */
 const listOf = (item: Codec): Codec => ({
   size: (values: readonly never[]) => {
-    if (withLength('an array', values).length > LIST_ITEMS_MAX) {
+    if (lengthOf(values) > LIST_ITEMS_MAX) {
       throw new RangeError(`${values.length} items, limit ${LIST_ITEMS_MAX}`);
     }
     let size = 4;
@@ -114,12 +137,15 @@ const listOf = (item: Codec): Codec => ({
   },
 });
 
+/** Databases and JSON have null for a missing value. */
+const isMissing = (value: unknown): boolean => value === undefined || value === null;
+
 /** One byte says whether there is a value. */
 const optionalOf = (item: Codec): Codec => ({
-  size: (value: never) => (value === undefined ? 1 : 1 + item.size(value)),
+  size: (value: never) => (isMissing(value) ? 1 : 1 + item.size(value)),
   write: (value: never, view, bytes, at) => {
-    view.setUint8(at, value === undefined ? 0 : 1);
-    return value === undefined ? at + 1 : item.write(value, view, bytes, at + 1);
+    view.setUint8(at, isMissing(value) ? 0 : 1);
+    return isMissing(value) ? at + 1 : item.write(value, view, bytes, at + 1);
   },
   read: (view, bytes, at) =>
     view.getUint8(at) === 0 ? [undefined, at + 1] : item.read(view, bytes, at + 1),
@@ -244,10 +270,7 @@ const codecOf = (field: Field<unknown>): Codec => {
     case 'bytes':
       return fixedBytes(size);
     case 'blob':
-      return prefixed(
-        (value: Uint8Array) => withLength('a Uint8Array', value),
-        (bytes) => bytes.slice(),
-      );
+      return prefixed(asBytes, (bytes) => bytes.slice());
     case 'str':
     case 'atom':
       return text;

@@ -49,6 +49,7 @@ const copyOf = (field: Field<unknown>, value: unknown): unknown => {
   const { code, item, fields } = field;
   if (code === 'optional') return copyOf(item!, value);
   if (code === 'f64') return Number(value);
+  if (code === 'bool') return true;
   if (code === 'struct') return fieldsIn(fields!, value as object);
   if (code === 'list' && Array.isArray(value)) return value.map((one) => copyOf(item!, one));
   return value instanceof Uint8Array ? new Uint8Array(value) : structuredClone(value);

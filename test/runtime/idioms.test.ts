@@ -52,6 +52,14 @@ test('a step that returns a new state is named', async () => {
   expect(await logged(/new state/)).toMatch(/^step of idioms/);
 });
 
+test('a row of a database keeps its meaning', async () => {
+  const row = { price: null, isPaid: null, note: null, id: '42', body: [1, -1] };
+  expect(await system.ask(idioms, { kind: 'echo', ...row } as never, PATIENCE_MS)).toEqual({
+    ok: true,
+    value: { id: 42n, body: Uint8Array.of(1, 255) },
+  });
+});
+
 test('an object with valueOf reaches the program as its number', async () => {
   expect(await system.ask(idioms, { kind: 'price' }, PATIENCE_MS)).toMatchObject({
     value: { value: 5 },
@@ -63,7 +71,15 @@ test.each([
   ['shared', new ArrayBuffer(3), 'a Uint8Array, got ArrayBuffer'],
   ['nested', new Blob(['abc']), 'a Uint8Array, got Blob'],
   ['list', new Set(['a']), 'an array, got Set'],
-])('a %s value that would arrive empty is refused', async (kind, value, text) => {
+  ['blob', 'hello', 'a Uint8Array, got string'],
+  ['blob', null, 'a Uint8Array, got null'],
+  ['shared', Float32Array.of(0.5), 'a Uint8Array, got Float32Array'],
+  ['nested', Int16Array.of(1000), 'a Uint8Array, got Int16Array'],
+  ['fixed', 'ab', 'a Uint8Array, got string'],
+  ['list', [['a']], 'text, got Array'],
+  ['id', 5, 'a bigint, got number'],
+  ['count', 5n, 'a number, got bigint'],
+])('a %s value that would arrive empty or garbled is refused', async (kind, value, text) => {
   await expect(system.tell(idioms, { kind, value } as never)).rejects.toThrow(
     `${kind}.value: expected ${text}`,
   );
