@@ -125,6 +125,7 @@ export class Wiring implements Lanes {
 
   /** See ThreadControl. */
   part(actors: readonly number[], mailboxes: Iterable<Mailbox>): boolean {
+    this.dropOffers(actors);
     let hasNone = true;
     for (const mailbox of mailboxes) {
       if (!partFrom(mailbox, actors)) hasNone = false;
@@ -134,6 +135,19 @@ export class Wiring implements Lanes {
     for (const actor of actors) this.unconfirmedIn.delete(actor);
     this.parted?.(actors);
     return true;
+  }
+
+  /** The offer of an actor that has left the tree would hide the providers in farther branches. */
+  private dropOffers(actors: readonly number[]): void {
+    const { memory, offers } = this.table;
+    if (!offers.some(({ actor }) => actors.includes(actor))) return;
+    const vacant = { service: '', actor: -1 };
+    this.table = {
+      memory,
+      offers: offers.map((one) => (actors.includes(one.actor) ? vacant : one)),
+    };
+    this.machine.register.stir();
+    this.machine.wakers.wake(this.setup.thread);
   }
 
   /**

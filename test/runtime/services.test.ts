@@ -1,6 +1,10 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { openRegister, registerBytes } from '#native/lanes/register.ts';
+import { at } from '#runtime/actor.ts';
 import { Services } from '#runtime/mailbox/services.ts';
+import { actor, supervisor, testSystem, until } from '#test/kit/actors/system.ts';
+import { fixture } from './driver.ts';
+import { provider } from './fixtures/provider.ts';
 
 /** The word with the first actor's incarnation, above two bits for its life. */
 const STATE = 32;
@@ -31,4 +35,15 @@ test.each([29, 30])('a service is found in a place that 2^%i actors have had bef
   worker!.register(key);
   client!.find(key, { kind: 'found' });
   expect(heard).toMatchObject([{ listing: [{ branch: '.worker' }] }]);
+});
+
+test('a provider that has left the tree no longer hides a farther one', async () => {
+  const module = fixture('provider');
+  const named = (name: string) => actor(name, module, { actor: 'provider' });
+  const system = await testSystem([named('far'), supervisor('group', [named('user')])]);
+  onTestFinished(async () => void (await system.end()));
+  await system.start(provider, { name: 'near', under: 'group', module });
+  await until(() => system.fact('group.user', 'sees') === '.group.near');
+  await system.stop(at(provider, '.group.near'));
+  await until(() => system.fact('group.user', 'sees') === '.far');
 });
