@@ -32,6 +32,7 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
   const named = new Set<string>();
   let openBytes = 0;
   let last = 0;
+  let unreadable = 0;
   const count = (bytes: number): void => {
     openBytes += bytes;
     inFlight.bytes += bytes;
@@ -47,6 +48,7 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
     last = seq;
     const message = open(kept);
     if (!message.ok) {
+      unreadable++;
       const text = `${kind} from ${sender} stays in the mailbox, because it cannot be read: ${message.error}`;
       if (!named.has(text)) port.log('error', text, { why: message.error });
       if (named.size < NAMED_MAX) named.add(text);
@@ -58,6 +60,7 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
     throw new Error('the queue of the mailbox is full of its own messages');
   };
   return {
+    unreadable: (): number => unreadable,
     pump: (): void => {
       while (!isClosed && hasRoom() && next());
       port.gauge('kept_messages', letters.held().count);
@@ -86,27 +89,44 @@ const gathered = (work: () => void): (() => Promise<void>) => {
   };
 };
 
-/** The letters of one mailbox, on the disk of its actor's node. */
-export const openDesk = (
-  declaration: Declaration,
+/** Returns a function that says whether the mailbox accepts letters, and logs why not. */
+const roomIn = (
+  letters: Letters,
+  unreadable: () => number,
   { maxMb, path }: Keeping,
   port: IoPort<Self>,
-) => {
-  const letters = openLetters(join(port.dataDir, LETTERS_FILE));
-  const hands = handing(letters, declaration, port);
-  const waiting: Sent[] = [];
-  const handled: number[] = [];
+): (() => boolean) => {
   let isFull = false;
-  const hasRoom = (): boolean => {
+  let isDeleted = false;
+  return () => {
+    // Opening a new file would lose the backlog, and the receiver would take its numbers for duplicates.
+    if (!isDeleted && letters.isDeleted()) {
+      isDeleted = true;
+      const remedy = 'restart the system once the backlog is handled';
+      port.log(
+        'error',
+        `the files in ${port.dataDir} were deleted, so the senders of ${path} wait: ${remedy}`,
+      );
+    }
     const { bytes, count } = letters.held();
     const isOver = bytes >= maxMb * MIB * (isFull ? 1 - ROOM_SHARE : 1);
     if (isOver && !isFull) {
       const text = `${count} messages wait for ${path}, ${maxMb} MiB: its senders wait until it has handled some`;
-      port.log('error', text);
+      const stuck = `. It cannot read ${unreadable()} of them: start a compatible release, or raise maxMb`;
+      port.log('error', unreadable() === 0 ? text : text + stuck);
     }
     isFull = isOver;
-    return !isOver;
+    return !isOver && !isDeleted;
   };
+};
+
+/** The letters of one mailbox, on the disk of its actor's node. */
+export const openDesk = (declaration: Declaration, keeping: Keeping, port: IoPort<Self>) => {
+  const letters = openLetters(join(port.dataDir, LETTERS_FILE));
+  const hands = handing(letters, declaration, port);
+  const waiting: Sent[] = [];
+  const handled: number[] = [];
+  const hasRoom = roomIn(letters, hands.unreadable, keeping, port);
   const dropHandled = (): void => {
     if (handled.length > 0) letters.drop(handled.splice(0));
   };

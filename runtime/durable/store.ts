@@ -3,11 +3,12 @@
  * duplicates are recognised across restarts. A topic keeps order only within a partition, and a sender moves to another one when
  * partitions are added. So there is a last number for each partition, and later letters cannot hide those that they overtake.
  */
-import { lockFile } from '#native/file-lock.ts';
 import { openStore, type Store } from '#native/store.ts';
 import { READ_MARKS_TABLE, readMarks } from '../bus/read-marks.ts';
 import type { BusPosition, BusRecord } from '../bus/record.ts';
+import { claim } from './claim.ts';
 import { LAST_RECORDS_TABLE, lastRecords } from './last-records.ts';
+import { LAYOUTS_TABLE, layoutsIn } from './layouts.ts';
 import type { Letter } from './letter.ts';
 
 const MIGRATIONS = [
@@ -17,6 +18,7 @@ const MIGRATIONS = [
    CREATE TABLE senders (name TEXT PRIMARY KEY, last INTEGER NOT NULL) WITHOUT ROWID;
    ${READ_MARKS_TABLE}`,
   LAST_RECORDS_TABLE,
+  LAYOUTS_TABLE,
 ];
 
 /** Approximate storage overhead of a letter, in addition to its body. */
@@ -71,34 +73,40 @@ const readingIn = (store: Store) => {
   };
 };
 
-/** Closes the store if its lock cannot be taken. */
-const lockOf = (store: Store, file: string): (() => void) => {
-  try {
-    const unlock = lockFile(`${file}.lock`);
-    if (unlock !== undefined) return unlock;
-    throw new Error(`another system has the mailbox ${file} open: give each its own dataDir`);
-  } catch (fault) {
-    store.close();
-    throw fault;
-  }
+/** The size of a stored letter, in SQL. */
+const SIZE = `length(body) + octet_length(layout) + ${LETTER_BYTES}`;
+
+/** Returns a function that stores a letter and gives its size. */
+const adderIn = (store: Store): ((letter: Letter) => number) => {
+  const idOf = layoutsIn(store);
+  const insert = store.statement<
+    [string, number, string, string, number | null, string, Uint8Array]
+  >(
+    'INSERT INTO letters (sender, n, kind, layout, layout_id, trace, body) VALUES (?, ?, ?, ?, ?, ?, ?)',
+  );
+  return ({ sender, n, kind, layout, trace, body }) => {
+    const id = idOf(layout);
+    const own = id === null ? layout : '';
+    insert.run(sender, n, kind, own, id, trace, body);
+    return body.length + Buffer.byteLength(own) + LETTER_BYTES;
+  };
 };
 
 export const openLetters = (file: string) => {
   const store = openStore(file, { migrations: MIGRATIONS });
-  const unlock = lockOf(store, file);
+  const { isDeleted, close } = claim(store, file);
   const reading = readingIn(store);
   const senders = sendersIn(store);
-  const insert = store.statement<[string, number, string, string, string, Uint8Array]>(
-    'INSERT INTO letters (sender, n, kind, layout, trace, body) VALUES (?, ?, ?, ?, ?, ?)',
-  );
+  const add = adderIn(store);
   const page = store.statement<[number, number], Kept>(
-    'SELECT * FROM letters WHERE seq > ? ORDER BY seq LIMIT ?',
+    `SELECT seq, sender, n, kind, coalesce(text, layout) AS layout, trace, body
+     FROM letters LEFT JOIN layouts ON id = layout_id WHERE seq > ? ORDER BY seq LIMIT ?`,
   );
   const remove = store.statement<[number], { size: number }>(
-    'DELETE FROM letters WHERE seq = ? RETURNING length(body) AS size',
+    `DELETE FROM letters WHERE seq = ? RETURNING ${SIZE} AS size`,
   );
   const total = store.statement<[], { count: number; bytes: number }>(
-    `SELECT count(*) AS count, coalesce(sum(length(body)), 0) + ${LETTER_BYTES} * count(*) AS bytes FROM letters`,
+    `SELECT count(*) AS count, coalesce(sum(${SIZE}), 0) AS bytes FROM letters`,
   );
   let { count, bytes } = total.get()!;
   return {
@@ -114,30 +122,26 @@ export const openLetters = (file: string) => {
     /** Stores the letters durably before it returns. `read` advances a topic's read position in the same transaction. */
     keep: (letters: readonly Arrived[], read?: { topic: string; places: readonly BusRecord[] }) => {
       const fresh = store.transaction(() => {
-        const added: Letter[] = [];
+        const sizes: number[] = [];
         for (const letter of letters) {
-          const { sender, n, kind, layout, trace, body } = letter;
           if (senders.isKnown(letter)) continue;
-          insert.run(sender, n, kind, layout, trace, body);
+          sizes.push(add(letter));
           senders.note(letter);
-          added.push(letter);
         }
         if (read !== undefined) reading.move(read.topic, read.places);
-        return added;
+        return sizes;
       });
       count += fresh.length;
-      for (const { body } of fresh) bytes += body.length + LETTER_BYTES;
+      for (const size of fresh) bytes += size;
     },
     after: (seq: number, most: number): readonly Kept[] => page.all(seq, most),
     /** Deletes letters that have been handled. */
     drop: (seqs: readonly number[]): void => {
       const sizes = store.transaction(() => seqs.flatMap((seq) => remove.all(seq)));
       count -= sizes.length;
-      for (const { size } of sizes) bytes -= size + LETTER_BYTES;
+      for (const { size } of sizes) bytes -= size;
     },
-    close: (): void => {
-      store.close();
-      unlock();
-    },
+    isDeleted,
+    close,
   };
 };
