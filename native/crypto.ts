@@ -14,6 +14,7 @@ import {
   fsyncSync,
   openSync,
   readFileSync,
+  readlinkSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
@@ -164,12 +165,15 @@ const readKeyObject = (path: string): KeyObject => {
   return key;
 };
 
+/** The start of a PEM text, also in base64, as secret stores hold it. */
+const PEM_START = /-----BEGIN |LS0tLS1CRUdJTi/;
+
 /** Creates a key: PKCS#8 PEM at `path`, mode 0600, and SPKI PEM beside it (`v1.pem` ->
  * `v1.pub.pem`). Both are on disk when this returns. Never overwrites: a lost key is a lost
  * validator. Throws KeyFileError. */
 export const writeKeyPair = (path: string): KeyPair => {
   // The name of the file would show the key to everybody who can list the folder.
-  if (path.includes('-----BEGIN ')) {
+  if (PEM_START.test(path)) {
     throw new KeyFileError(
       'unreadable',
       MASK,
@@ -196,14 +200,25 @@ const isBlank = (path: string): boolean => {
 };
 
 /** Cleans up after a crash during key generation: removes both files if the private key is missing or blank. */
-export const clearHalfKey = (path: string): void => {
+const clearHalfKey = (path: string): void => {
   if (existsSync(path) && !isBlank(path)) return;
   for (const half of [path, publicPathOf(path)]) rmSync(half, { force: true });
 };
 
-/** Reads the key from the file, or creates it if there is none. */
+const linkTarget = (path: string): string | undefined => {
+  try {
+    return readlinkSync(path);
+  } catch {
+    return undefined; // It is no link. Reading or writing the key reports any other fault.
+  }
+};
+
+/** Reads the key from the file, or creates it if there is none. A link is never replaced: its secret may not be mounted yet. */
 export const keyPairIn = (path: string): KeyPair => {
-  clearHalfKey(path);
+  const target = linkTarget(path);
+  if (target === undefined) clearHalfKey(path);
+  else if (!existsSync(path))
+    throw new KeyFileError('unreadable', path, `it is a link to ${target}, which cannot be found`);
   return existsSync(path) ? readPrivateKey(path) : writeKeyPair(path);
 };
 

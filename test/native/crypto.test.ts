@@ -6,6 +6,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -160,4 +161,17 @@ test('a key that a power failure has left empty or full of zeros is made anew, a
   expect(codeOf(() => keyPairIn(path))).toBe('not-ed25519');
   expect(readFileSync(path)).toEqual(damaged);
   expect(codeOf(() => keyPairIn(folder))).toBe('unreadable');
+});
+
+test('a link to a key that is not mounted yet stays', () => {
+  const [link, secret] = [join(folder, 'link.pem'), join(folder, 'secret.pem')];
+  symlinkSync(secret, link);
+  expect(() => keyPairIn(link)).toThrow(`a link to ${secret}`);
+  const { publicKey } = writeKeyPair(secret);
+  expect(keyPairIn(link).publicKey).toEqual(publicKey);
+});
+
+test('a key in base64 does not become the name of a new one', () => {
+  const pasted = btoa('-----BEGIN PRIVATE KEY-----\nhunter2');
+  expect(() => keyPairIn(join(folder, pasted))).toThrow(/^(?!.*LS0t).*give its path/);
 });
