@@ -14,11 +14,12 @@ import { diallingOf } from '../p2p/names.ts';
 import { type Network, type NetworkSettings, openNetwork, type Peer } from '../p2p/network.ts';
 import { type Callers, DOOR_BYTES, type Door, type Key, knock, openDoor } from './door.ts';
 import { framed, framedIn, framesFrom, giveBack, KEPT_BYTES, SMALL_BYTES } from './frames.ts';
+import { INSTANCE_BYTES, Instances } from './instances.ts';
 
 const MEETING = '/cybermesh/nodes/1';
 /**
  * The message types on the libp2p connection: a request for a key, a key with its name, a heartbeat, and the name of the door at which
- * the next key can be used. Older releases ignore DOOR.
+ * the next key can be used. WANTED and BEAT end with the name of their sender's instance. Older releases ignore that, and DOOR.
  */
 const [WANTED, KEY, BEAT, DOOR] = [0, 1, 2, 3];
 const NAME_BYTES = 16;
@@ -39,6 +40,8 @@ export type ChannelSettings = NetworkSettings & {
   readonly onRead: () => void;
   /** Called with true when much data waits to be sent to a peer, and with false when none does any more. */
   readonly onCongested?: (peer: string, isCongested: boolean) => void;
+  /** Called when two processes run with this peer's key. */
+  readonly onDuplicate?: (peer: string) => void;
   /** Tests supply an unreachable door, or none. */
   readonly openDoor?: (callers: Callers) => Promise<Door | undefined>;
 };
@@ -66,6 +69,8 @@ class Channel {
   private readonly spare: Buffer[] = [];
   /** Heartbeat intervals since data last arrived from the peer, or since the key exchange began. */
   private silentBeats = 0;
+  private readonly instance = randomBytes(INSTANCE_BYTES);
+  private readonly instances = new Instances(() => this.settings.onDuplicate?.(this.peer.id));
 
   constructor(peer: Peer, settings: ChannelSettings, say: Say, ownDoor: Door | undefined) {
     const { publicKey } = keyPairFromSeed(settings.seed);
@@ -80,6 +85,7 @@ class Channel {
     this.isMet = isMet;
     this.isCaller = isCaller;
     this.isFar = false;
+    if (!isMet) this.instances.forget();
     if (!isMet) this.lose();
     else if (this.begins) this.begin();
   }
@@ -92,7 +98,7 @@ class Channel {
   }
 
   private want(): void {
-    this.say(this.peer.id, Uint8Array.of(WANTED));
+    this.say(this.peer.id, Uint8Array.of(WANTED), this.instance);
   }
 
   private give(): void {
@@ -105,6 +111,11 @@ class Channel {
 
   /** Handles a message that the peer sent over libp2p. */
   hear(bytes: Buffer): void {
+    if (bytes[0] === WANTED || bytes[0] === BEAT) {
+      const isNewcomer = this.instances.isNewcomer(bytes.subarray(-INSTANCE_BYTES));
+      // A new key would reach the process that is connected, and make it give up its connection.
+      if (isNewcomer && this.socket !== undefined) return;
+    }
     if (bytes[0] === WANTED) this.give();
     else if (bytes[0] === BEAT && bytes[1] === ANSWER) this.show(false);
     else if (bytes[0] === DOOR && bytes.length === 1 + DOOR_BYTES) this.door = bytes.subarray(1);
@@ -220,7 +231,7 @@ class Channel {
 
   /** Sends a heartbeat on both connections. */
   private show(wantsAnswer: boolean): void {
-    this.say(this.peer.id, wantsAnswer ? Uint8Array.of(BEAT, ANSWER) : Uint8Array.of(BEAT));
+    this.say(this.peer.id, Uint8Array.of(BEAT, wantsAnswer ? ANSWER : 0), this.instance);
     this.send(Uint8Array.of(BEAT));
   }
 

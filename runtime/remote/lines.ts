@@ -10,7 +10,14 @@ import { type Compare, comparing, GREETING_MS } from './disagreements.ts';
 import { Line } from './line.ts';
 import { listeningOf } from './listening.ts';
 import { type Ground, Stage } from './stage.ts';
-import { Absences, isOfAddress, listenError, otherKeyText, strangerText } from './troubles.ts';
+import {
+  Absences,
+  duplicateText,
+  isOfAddress,
+  listenError,
+  otherKeyText,
+  strangerText,
+} from './troubles.ts';
 import { WaitGraph } from './wait-graph.ts';
 import { FRAME_BYTES_MAX } from './wire.ts';
 
@@ -125,6 +132,7 @@ export const openLines = async (
       else if (reason !== 'refused-peer')
         stage.log('warn', reason === 'too-many-strangers' ? crowd : `${who}: ${reason}`);
     },
+    onDuplicate: (name) => stage.log('warn', duplicateText(name)),
     onOtherKey: (peer) => stage.log('warn', otherKeyText(peer)),
     onFailed: (name, fault) => {
       if (!lines.get(name)!.wasUp) absences.failed(name, fault);

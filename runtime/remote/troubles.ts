@@ -36,6 +36,8 @@ export const listenError = (
 };
 
 const NO_ANSWER = 'nothing answers there; check its machine and the firewalls between';
+const SILENT =
+  'it has connected but sends nothing; it may be frozen or cut off, or talk to another process with the key of this node';
 const NO_NAME = 'the name of the host is not known';
 const NO_ROUTE = 'there is no route to it';
 const DIAL_CAUSES: { readonly [code: string]: string } = {
@@ -70,6 +72,7 @@ export const notReachedText = (
   // libp2p throws the event itself if the connection closes while a stream opens, as it does when this node's key is refused.
   if (!(fault instanceof Error)) return `${start}: ${handshakeText('the connection is closed')}`;
   if (fault.name === 'TimeoutError' || fault.name === 'AbortError') return `${start}: ${NO_ANSWER}`;
+  if (fault.message === 'silent') return `${start}: ${SILENT}`;
   const { code = '' } = fault as NodeJS.ErrnoException;
   const cause = DIAL_CAUSES[code];
   if (cause !== undefined) return `${start} (${code}): ${cause}`;
@@ -123,6 +126,9 @@ export const strangerText = (
   const remedy = names.length === 0 ? '' : '; if it is one of your nodes, put that key into nodes';
   return `a node is refused whose key is not among those in nodes: it comes from ${from} with the key ${key} (its peer id is ${peerId})${remedy}`;
 };
+
+export const duplicateText = (name: string): string =>
+  `two processes run as ${name}; the second one is not served until the first has ended`;
 
 export const otherKeyText = ({ id, address }: { id: string; address: string }): string =>
   `${id} is refused: the node at ${address} has another key than nodes.${id}.key; correct the key or the address`;
