@@ -304,8 +304,9 @@ export type Core<
 /** What the shell gives to an io adapter. */
 export type IoPort<Self extends Message> = {
   /**
-   * Puts a message into the actor's own mailbox. Returns false when that is full (65,536): stop reading and retry later. The message
-   * joins the trace of the running command, otherwise that of `traceparent`, otherwise a new one.
+   * Puts a message into the actor's own mailbox, without copying it. Returns false when that is full (65,536) or this incarnation has
+   * ended. The message joins the trace of the running command, otherwise that of `traceparent`, otherwise a new one.
+   * For a stream, use `feed`, which waits for room.
    */
   deliver(message: Self, traceparent?: string): boolean;
   /** The W3C header of the step that issued the running command, for outgoing requests. It is '' outside a command. */

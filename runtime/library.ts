@@ -63,3 +63,4 @@ export const startSystem = async (
   const importing = beingImported();
   return (await import('./standalone.ts')).startSystem(options, watch, importing);
 };
+export { feed } from './feed.ts';

@@ -15,6 +15,7 @@ import type { Hand } from '#native/lanes/hand.ts';
 import type { Lane } from '#native/lanes/lane.ts';
 import { compile, type Protocol } from '#native/lanes/layout.ts';
 import type { Actor, IoAdapter, ReplyTo } from '../actor.ts';
+import type { Source } from '../feed.ts';
 import { FlightRecorder } from '../flight/recorder.ts';
 import { Account } from '../metrics/account.ts';
 import type { MetricsWriter } from '../metrics/metrics.ts';
@@ -29,11 +30,13 @@ import { Deadlines } from './deadlines.ts';
 import { Deliveries } from './deliveries.ts';
 import { OutEnvelope } from './envelope.ts';
 import { Evacuation } from './evacuation.ts';
+import { Feeds } from './feeds.ts';
 import { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Identity } from './identity.ts';
 import { Inbox } from './inbox.ts';
 import type { Message, Received } from './message.ts';
+import { warnOfFullQueue } from './misuse.ts';
 import { Owed } from './owed.ts';
 import { type Own, OwnMessages, type Ticket } from './own-messages.ts';
 import type { Receipts } from './receipts.ts';
@@ -89,6 +92,8 @@ export class Mailbox implements ActorContext {
   backlogs: Backlogs | undefined;
   /** Settles when the last io adapter has closed. */
   closing: Promise<void> | undefined;
+  /** Made for the first stream that the actor's io feeds it. */
+  private feeds: Feeds | undefined;
   /** The input that the next pass begins with, so that all inputs get their turn. */
   nextInput = 0;
   closed = false;
@@ -179,10 +184,18 @@ export class Mailbox implements ActorContext {
       this.host.dead(this, 'actor-stopped', 'io', message.kind);
       return false;
     }
-    if (!this.deliverable) return false;
+    if (!this.deliverable) {
+      warnOfFullQueue(this.host, this);
+      return false;
+    }
     const trace = traceparent === undefined ? commandTrace() : parseTraceparent(traceparent);
     this.own({ message, trace, cause: CAUSE.io, isPlain: true });
     return true;
+  }
+
+  feed<T>(source: Source<T>, messageOf: (item: T) => Message): Promise<boolean> {
+    this.feeds ??= new Feeds(this, this.host);
+    return this.feeds.run(source, messageOf);
   }
 
   /** Kind of the message that is being handled, or `start` or `drain`. */
@@ -224,7 +237,7 @@ export class Mailbox implements ActorContext {
     const { timers, deliveries, receipts, stashed, held, fx } = this;
     const pending = timers.pending + deliveries.pending + receipts.pending + stashed.pending;
     if (this.isWatching || pending + held.length + fx.starting.pending > 0) return false;
-    return !this.suspended && !this.waiting() && !this.owed?.any();
+    return !this.suspended && !this.waiting() && !this.owed?.any() && !this.feeds?.pending;
   }
 
   /** From now on, the actor is not `settled` while an asker waits for its answer. */
@@ -298,6 +311,7 @@ export class Mailbox implements ActorContext {
     this.evacuation.close();
     this.flight.close();
     this.host.program.ended(this, hasCrashed);
+    this.feeds?.close();
     this.timers.clear();
     this.watches.clear();
     this.cancellations.clear();

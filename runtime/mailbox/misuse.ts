@@ -62,6 +62,24 @@ export const warnOnce = (host: Host, actor: ActorContext, text: string): void =>
   host.log(actor, 'warn', text);
 };
 
+export const warnOfFullQueue = (host: Host, mailbox: ActorContext): void => {
+  const text = `${mailbox.actor.self.name} cannot keep up with its io: port.deliver returns false, and such a message is lost unless it is delivered again. feed() waits instead`;
+  warnOnce(host, mailbox, text);
+};
+
+/** Calling a generator runs none of its code. */
+export const warnOfGenerator = (
+  host: Host,
+  mailbox: ActorContext,
+  name: string,
+  command: object,
+): void => {
+  const type = (command as { readonly [Symbol.toStringTag]?: unknown })[Symbol.toStringTag];
+  if (type !== 'GeneratorFunction' && type !== 'AsyncGeneratorFunction') return;
+  const text = `the io command ${name} of ${mailbox.actor.self.name} is a generator, so it never runs: pass its result to feed()`;
+  warnOnce(host, mailbox, text);
+};
+
 const HANDLERS = ['start', 'step', 'drain'] as const;
 
 /** The compiler accepts an async function where one without a result is expected. */

@@ -74,6 +74,13 @@ export class OwnMessages {
     return this.rest;
   }
 
+  /** Removes and returns those of them that have this cause. */
+  takePushed(cause: number): readonly Own[] {
+    const items = Array.from({ length: this.rest.length }, () => this.rest.shift());
+    for (const item of items) if (item.cause !== cause) this.rest.push(item);
+    return items.filter((item) => item.cause === cause);
+  }
+
   pushControl(item: Own): void {
     this.ahead++;
     this.control.push(item);

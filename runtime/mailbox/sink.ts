@@ -30,7 +30,7 @@ import type { OutEnvelope } from './envelope.ts';
 import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Message } from './message.ts';
-import { checkVerb, plainText, warnOnce, wrongArgument } from './misuse.ts';
+import { checkVerb, plainText, warnOfGenerator, warnOnce, wrongArgument } from './misuse.ts';
 import type { OwnMessages } from './own-messages.ts';
 import { PROGRAM } from './program-questions.ts';
 import type { Receipts } from './receipts.ts';
@@ -251,7 +251,7 @@ export class Sink {
     const scoped = (given: unknown) =>
       new AsyncResource('io').runInAsyncScope(call, commands, given);
     const promise = this.host.sight.command(this.mailbox, scoped, argument);
-    if (promise === undefined) return;
+    if (promise === undefined) return warnOfGenerator(this.host, this.mailbox, command, call);
     if (this.host.pool.viewed.length > 0) this.mailbox.calls.push(promise);
     const { running } = this;
     running.set(command, (running.get(command) ?? 0) + 1);

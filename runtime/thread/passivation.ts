@@ -1,7 +1,7 @@
 /**
  * An idle actor drops its state and closes its io. It keeps its address, incarnation and service registrations, and its next message
  * starts it again, as a restart would. It does not passivate while anything is pending: an open ask, a timer, a watch, a
- * subscription, a stashed message, a delivery, or a question whose asker still waits.
+ * subscription, a stashed message, a delivery, a feed, or a question whose asker still waits.
  */
 import type { Mailbox } from '../mailbox/mailbox.ts';
 

@@ -4,6 +4,7 @@ import { unixMs } from '#native/clock.ts';
 import type { Custody } from '#native/custody.ts';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import type { IoPort, NodeSettings, SystemView } from '../actor.ts';
+import { FEED, type Feeding } from '../feed.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
 import { storedName } from '../metrics/metrics.ts';
@@ -44,7 +45,7 @@ export const portOf = (
   mailbox: Mailbox,
   dataDir: string,
   around: Surroundings,
-): IoPort<Message> => {
+): IoPort<Message> & Feeding => {
   const { main } = around;
   const system: SystemView = {
     tree: () => withDeadline(main.tree(), VIEW_DEADLINE_MS, 'tree'),
@@ -54,6 +55,7 @@ export const portOf = (
   };
   return {
     deliver: (message, traceparent) => mailbox.deliver(message, traceparent),
+    [FEED]: (source, messageOf) => mailbox.feed(source, messageOf),
     traceparent: around.traceparent,
     path: mailbox.path,
     incarnation: mailbox.out.incarnation,

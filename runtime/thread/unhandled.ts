@@ -1,7 +1,7 @@
 /**
  * Reports the tells that are lost when an actor is closed, because they are in its private memory and not in a lane: stashed
- * messages, those that wait for room at their receivers, and those from another node that its stand-in has not passed on. A durable
- * mailbox takes its receiver's last confirmations at that moment.
+ * messages, those of its io, those that wait for room at their receivers, and those from another node that its stand-in has not
+ * passed on. A durable mailbox takes its receiver's last confirmations at that moment.
  */
 import { KEEPER } from '../durable/keeping.ts';
 import type { Host } from '../mailbox/host.ts';
@@ -17,6 +17,10 @@ const reportOwn = (mailbox: Mailbox, host: Host): void => {
     // Questions and deliveries fail at their senders, and nobody else waits for an answer.
     if (!isTell(own) || own.isKept) continue;
     host.dead(mailbox, 'actor-stopped', mailbox.path, own.message.kind, true);
+  }
+  for (const { message, ticket } of mailbox.local.takePushed(CAUSE.io)) {
+    // The result of a command is of no use after a shutdown, but the item of a feed is lost work.
+    host.dead(mailbox, 'actor-stopped', 'io', message?.kind, ticket !== undefined);
   }
 };
 
