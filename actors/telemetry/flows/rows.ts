@@ -14,6 +14,7 @@ import { addressWriter, hasAll } from './cells.ts';
 import type { Columns } from './columns.ts';
 import { numberOf } from './numbers.ts';
 import type { PlainLines } from './plain.ts';
+import { correctPythonPort, IPV4_ETHERTYPE } from './python-port.ts';
 import { ITS_OWN_NOTATION, type Notation } from './survey.ts';
 import { lossOf, timeOf } from './times.ts';
 import { isForeign, RATES, TIMES } from './units.ts';
@@ -141,7 +142,8 @@ const faultIn = (
   columns: Columns,
   notation: Notation,
 ): string | undefined => {
-  if (columns.features[F.protocol] === -1) vector[F.protocol] = protocolIn(vector);
+  if (columns.features[F.protocol] === -1 || vector[F.protocol] === IPV4_ETHERTYPE)
+    vector[F.protocol] = protocolIn(vector);
   if (isForeign(vector, notation.unit)) return 'its times are in another unit than those before';
   return implausible(vector);
 };
@@ -222,6 +224,7 @@ const putRow = (
     faultIn(vector, columns, notation) ??
     putSides(cells, columns, notation, made, writer, place.number);
   if (fault !== undefined) return fault;
+  correctPythonPort(vector, notation.unit);
   writer.vectors.set(vector, row * FEATURE_COUNT);
   putColumns(writer.view, row, vector);
   FLOW.set.originNumber(writer.view, row, place.number);
