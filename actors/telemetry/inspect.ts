@@ -198,3 +198,7 @@ export const goesOn = (file: InputFile, next: InputFile | undefined, lastUs: num
   if (nextUs === undefined) return next.isEmpty === true || isStamped(file) || isStamped(next);
   return nextUs >= lastUs - REORDER_US && nextUs - lastUs <= silenceMaxUs(file, next, lastUs);
 };
+
+/** Whether `next` is named like a part of the same recording, but begins before `file` has ended at `lastUs`. */
+export const overlaps = (file: InputFile, next: InputFile, lastUs: number): boolean =>
+  familyOf(file.name) === familyOf(next.name) && (next.firstUs ?? lastUs) < lastUs - REORDER_US;

@@ -5,7 +5,7 @@ import type { TelemetryConfig } from './config.ts';
 import type { Self } from './core.ts';
 import type { SourceFile } from './files.ts';
 import type { LabelTable } from './flows/rows.ts';
-import { type FileSource, goesOn, type InputFile } from './inspect.ts';
+import { type FileSource, goesOn, type InputFile, overlaps } from './inspect.ts';
 import type { Position } from './position.ts';
 import { fileReading, noReading, syntheticReading } from './reading.ts';
 import type { Reading, Step } from './step.ts';
@@ -19,6 +19,7 @@ export const recordingReading = (
   files: readonly InputFile[],
   first: number,
   open: (file: InputFile, index: number) => Reading,
+  onOverlap?: (file: InputFile, next: InputFile) => void,
 ): Reading => {
   let at = first;
   let reading = open(files[at]!, at);
@@ -27,6 +28,7 @@ export const recordingReading = (
       const step = await reading.next();
       if (!step.fileEnd) return step;
       const [file, next] = [files[at]!, files[at + 1]];
+      if (next !== undefined && overlaps(file, next, step.lastUs ?? 0)) onOverlap?.(file, next);
       if (!goesOn(file, next, step.lastUs ?? 0)) return { ...step, files: at + 1 - first };
       reading.close();
       at += 1;
@@ -68,10 +70,21 @@ const fileOpener = (
     port.log('info', 'reading', { file: file.path });
     return fileReading(source, file, index, batchMax, labels, port, batchDelayMs);
   };
+  let isWarned = false;
+  const warnOfOverlap = (file: InputFile, next: InputFile): void => {
+    if (isWarned) return;
+    isWarned = true;
+    const remedy =
+      'If they are parts of one recording, join them with mergecap, or attacks may be missed or reported several times';
+    port.log(
+      'warn',
+      `${file.path} and ${next.path} overlap in time, so each is analysed alone. ${remedy}`,
+    );
+  };
   return ({ done }) => {
     const file = files[done.length];
     if (file === undefined) return noReading();
-    if (!file.isPipe) return recordingReading(files, done.length, open);
+    if (!file.isPipe) return recordingReading(files, done.length, open, warnOfOverlap);
     const known = pipes.get(file) ?? pipeReading(open(file, done.length));
     pipes.set(file, known);
     return known();

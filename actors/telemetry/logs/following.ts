@@ -38,6 +38,8 @@ export type Log = {
   isLast: boolean;
   /** The offset in the current rotated file at which reading has failed once. */
   failedAt: number | undefined;
+  /** The log has been replaced by a longer copy of itself, as rsync does each time. */
+  isMirrored: boolean;
 };
 
 export const logOf = (
@@ -52,6 +54,7 @@ export const logOf = (
   end: 0,
   isLast: false,
   failedAt: undefined,
+  isMirrored: false,
 });
 
 export type Following = {
@@ -88,6 +91,32 @@ async function* whole(log: Log, piece: Piece, head: Uint8Array): AsyncGenerator<
   yield { kind: 'fileEnd', fault: file.fault() };
 }
 
+/** rsync copies the new log before the rotated one, which has the end of the old log. */
+const COPY_WAIT_MS = 60_000;
+const COPY_POLL_MS = 250;
+
+/** Whether the lines of a deleted file go on in a copy. If a mirror never gets that copy, the next search reports the loss. */
+async function* goesOnInCopy(
+  log: Log,
+  place: LogPlace,
+  { now, signal }: Following,
+): AsyncGenerator<News, boolean, void> {
+  const sinceMs = now();
+  while (!signal.aborted && Math.abs(now() - sinceMs) < COPY_WAIT_MS) {
+    const { piece, isLost } = await pieceAfter(log.path, place);
+    if (piece !== undefined && !isLost) {
+      log.isMirrored ||= piece.isCurrent;
+      return log.isMirrored || piece.file.bytes > place.offset;
+    }
+    const isShortened = piece !== undefined && piece.offset > 0;
+    if (!log.isMirrored || isShortened) return false;
+    yield { kind: 'stalled' };
+    await pause(COPY_POLL_MS, signal);
+  }
+  log.isMirrored = false;
+  return true;
+}
+
 /** Follows a growing file. `before` is the place that led to it, and remains the position while the file is empty. */
 async function* written(
   log: Log,
@@ -102,6 +131,8 @@ async function* written(
     else yield { kind: piece.isCurrent || existsSync(log.path) ? 'quiet' : 'missing' };
   }
   if (how.signal.aborted || file.isOutdated()) return;
+  const unlinkedAt = file.isUnlinked() ? file.place(log.end, false) : undefined;
+  if (unlinkedAt !== undefined && (yield* goesOnInCopy(log, unlinkedAt, how))) return;
   // If the log was truncated, its unfinished last line is complete in the rotated copy.
   if (!file.isEmptied()) yield { kind: 'lines', lines: lines.rest() };
   log.placeAt = (offset) => file.place(offset, !file.isEmptied()) ?? before;

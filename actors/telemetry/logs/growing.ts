@@ -13,6 +13,8 @@ export type Growing = {
   place(offset: number, isDone: boolean): LogPlace | undefined;
   /** Whether the file was truncated. A rotated copy may hold the unread part. */
   isEmptied(): boolean;
+  /** Whether the file has no name any more. A longer copy may have replaced it. */
+  isUnlinked(): boolean;
   /**
    * Whether the log was found empty and has changed since, so that nothing was read. It had no first bytes that would show a
    * truncation, and may have been filled and copied meanwhile.
@@ -46,6 +48,7 @@ export const growing = (
   let head: Uint8Array = new Uint8Array(0);
   let isEmptied = false;
   let isOutdated = false;
+  let isUnlinked = false;
   let { modifiedMs } = file;
   async function* follow(descriptor: number): AsyncGenerator<Uint8Array | 'quiet', void, void> {
     let at = offset;
@@ -57,6 +60,7 @@ export const growing = (
       isOutdated = file.bytes === 0 && at === 0 && isChangedInPlace(stat, piece);
       if (isEmptied || isOutdated) return;
       head = beginning;
+      isUnlinked = stat.nlink === 0;
       modifiedMs = stat.mtimeMs;
       const chunk = readAt(descriptor, at, CHUNK_BYTES);
       at += chunk.length;
@@ -81,6 +85,7 @@ export const growing = (
     place: (end, isDone) =>
       head.length === 0 ? undefined : placeOf(head, end, isDone, modifiedMs),
     isEmptied: () => isEmptied,
+    isUnlinked: () => isUnlinked,
     isOutdated: () => isOutdated,
   };
 };

@@ -3,6 +3,7 @@
  * that has been analysed, even while earlier lines still wait.
  */
 
+import { existsSync } from 'node:fs';
 import { bytesOf } from '#proto/flow-batch.ts';
 import { newLru } from '#proto/lru.ts';
 import { type Account, leftOutIn, mostOf, OTHER_ROWS_MIN, onceAnHour } from '../account.ts';
@@ -159,6 +160,13 @@ const checkLog = (log: string): void => {
   if (fault !== undefined) throw new Error(`telemetry source: ${fault}`);
 };
 
+const missingText = ({ kind, path }: LogConfig): string => {
+  const text = `${path} does not exist yet: waiting for it`;
+  const ofThread = path.replace(/\.json$/, '.1.json');
+  if (kind !== 'eve' || ofThread === path || !existsSync(ofThread)) return text;
+  return `${text}. If Suricata writes ${ofThread} and one more file for each thread, set \`threaded: no\` in its eve-log`;
+};
+
 async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
   const { log, entries } = work;
   let wasMissing = false;
@@ -168,7 +176,7 @@ async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
       const isMissing = news.kind === 'missing';
       if (isMissing || news.kind === 'fileEnd') checkLog(log.path);
       if (isMissing && !wasMissing) {
-        entries.report.log('warn', `${log.path} does not exist yet: waiting for it`);
+        entries.report.log('warn', missingText(how.source));
       }
       wasMissing = isMissing;
       if (news.kind === 'fileEnd') yield* endOfFile(work, news.fault);

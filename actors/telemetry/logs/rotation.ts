@@ -3,7 +3,16 @@
  * is recognised by its first bytes, whatever its name is now.
  */
 import { createHash } from 'node:crypto';
-import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  lstatSync,
+  readdirSync,
+  readlinkSync,
+  realpathSync,
+  statSync,
+} from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
 import { byName, codeOf, describeFile, firstBytes, openBytes, type SourceFile } from '../files.ts';
@@ -136,15 +145,39 @@ const newestFirst = (files: readonly SourceFile[]): readonly SourceFile[] =>
         (one, other) => other.modifiedMs - one.modifiedMs || byName(one.name, other.name),
       );
 
-/** The rotated files in the log's folder, newest first. A compressed file is incomplete while its original still exists. */
-const rotatedOf = (log: string): readonly SourceFile[] => {
+/** The rotated files in the log's folder. A compressed file is incomplete while its original still exists. */
+const rotatedBeside = (log: string): readonly SourceFile[] => {
   const [folder, name] = [path.dirname(log), path.basename(log)];
   if (!existsSync(folder)) return [];
   const family = new Set(readdirSync(folder).filter(isNamedAfter(name)));
-  const files = [...family]
+  return [...family]
     .filter((one) => one !== name && !(PACKED.test(one) && family.has(one.replace(PACKED, ''))))
     .flatMap((one) => fileAt(path.join(folder, one)) ?? []);
-  return newestFirst(files);
+};
+
+const LINKS_MAX = 8;
+
+/** Unlike `realpath`, this works during a rotation, while the last link leads nowhere. */
+const targetOf = (log: string): string => {
+  let file = log;
+  for (let links = 0; links < LINKS_MAX; links++) {
+    if (lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink() !== true) break;
+    file = path.resolve(realpathSync(path.dirname(file)), readlinkSync(file));
+  }
+  return file;
+};
+
+/** The rotated files, newest first. Those of a link, as in /var/log/containers, are usually beside its target. */
+const rotatedOf = (log: string): readonly SourceFile[] => {
+  const own = rotatedBeside(log);
+  try {
+    const target = own.length === 0 ? targetOf(log) : log;
+    return newestFirst(target === log ? own : rotatedBeside(target));
+  } catch (error) {
+    // The link has just been replaced, or this user may not list the folder of its target.
+    if (['ENOENT', 'EINVAL', 'EACCES'].includes(codeOf(error))) return own;
+    throw error;
+  }
 };
 
 /** The clock of a file server may be ahead of ours, and a writer may finish a rotated file after it has begun the next. */

@@ -342,3 +342,19 @@ test.skipIf(!hasPrograms('mkfifo')).each([
     await reader.adapter.close?.();
   },
 );
+
+test.each([
+  ['threads', (k: number) => k % 3, 1],
+  ['time', (k: number) => Math.floor(k / 100), 0],
+])(
+  'a capture that is split by %s is warned of only if its parts overlap',
+  async (_, partOf, warnings) => {
+    const place = folder();
+    for (const part of [0, 1, 2]) {
+      const packets = PACKETS.filter((_, k) => partOf(k) === part);
+      writeFileSync(path.join(place, `log.${part}.1700000000.pcap`), pcap(packets));
+    }
+    const { log } = await flowsIn(place);
+    expect(JSON.stringify(log).match(/mergecap/g) ?? []).toHaveLength(warnings);
+  },
+);

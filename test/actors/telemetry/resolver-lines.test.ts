@@ -290,3 +290,14 @@ test('whatever is put into a line, it is a question, a short fault of one line, 
     { seed: 13, numRuns: 1_500 },
   );
 });
+
+test.each([
+  'named[7]: 27-Dec-2026 00:33:25.591 client @0x7f003c01c098 10.0.0.9#56660 (a.example.org): query: a.example.org IN A +E(0)K (10.0.0.53)',
+  'dnsmasq[7]: dnsmasq[11905]: query[A] a.example.org from 10.0.0.9',
+  'dnsmasq[7]: Dec 27 00:33:25 dnsmasq[11905]: query[A] a.example.org from 10.0.0.9',
+  'unbound[7]: Dec 27 00:33:25 unbound[11881:0] info: 10.0.0.9 a.example.org. A IN NXDOMAIN 0.000000 1 100',
+])('the journal of standard error has two prefixes: %s', (line) => {
+  expect(said([`2026-12-27T00:33:25+0000 host ${line}`])).toEqual([
+    expect.stringMatching(/^10\.0\.0\.9.*example\.org/),
+  ]);
+});

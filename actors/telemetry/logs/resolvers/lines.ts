@@ -34,6 +34,9 @@ export type Said =
 
 /** Syslog puts a host before the program name, and BusyBox adds a facility. Unlike the program name, neither ends in a colon. */
 const HOST = String.raw`(?:[\w.:-]*\w ){0,2}`;
+/** The time that dnsmasq and Unbound write themselves. In a journal of standard error, it follows the journal's own prefix. */
+const OWN_TIME = String.raw`[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d `;
+const ISO_TIME = String.raw`\d{4}-\d\d-\d\dT[\d:.+Z-]+ `;
 const ADDRESS = String.raw`[\da-f.:]+`;
 const SCOPE = String.raw`(?:%[\w.-]+)?`;
 const NO_SUCH_NAME = 'NXDOMAIN';
@@ -43,7 +46,7 @@ const typeOf = (type: string): string => type.replace(/^type=?(?=\d+$)/i, '');
 
 /** With `log-queries=extra`, a number and the client's port come first. */
 const DNSMASQ = new RegExp(
-  String.raw`^${HOST}dnsmasq(?<process>\[\d+\])?: (?:(?<protocol>UDP|TCP) )?(?:\d+ ${ADDRESS}${SCOPE}/(?<port>\d+) )?(?<words>.*)$`,
+  String.raw`^${HOST}(?:dnsmasq(?:\[\d+\])?: (?:${OWN_TIME})?)?dnsmasq(?<process>\[\d+\])?: (?:(?<protocol>UDP|TCP) )?(?:\d+ ${ADDRESS}${SCOPE}/(?<port>\d+) )?(?<words>.*)$`,
 );
 /** Names may contain spaces, so the client is taken from the end of the line. */
 const DNSMASQ_QUERY = new RegExp(
@@ -71,7 +74,7 @@ const dnsmasq = (text: string): Said | undefined => {
 
 /** Lines that systemd captures from standard error have Unbound's own prefix after the journal's prefix. */
 const UNBOUND = new RegExp(
-  String.raw`^${HOST}(?:unbound(?:\[\d+\])?: (?:\[\d{10}\] unbound)?|unbound)\[\d+:[\da-f]+\] (?:info|query|reply): ` +
+  String.raw`^${HOST}(?:unbound(?:\[\d+\])?: (?:(?:\[\d{10}\] |${OWN_TIME}|${ISO_TIME})unbound)?|unbound)\[\d+:[\da-f]+\] (?:info|query|reply): ` +
     String.raw`(?<client>${ADDRESS}) (?<name>\S+) (?<type>[\w-]+) IN(?: (?<code>\w+) \d+\.\d+ [01] \d+(?: .*)?)?$`,
 );
 
@@ -86,7 +89,7 @@ const unbound = (text: string): Said | undefined => {
 
 /** Matches only recursive queries (`+`). Other resolvers send non-recursive queries for this server's own zones. */
 const BIND = new RegExp(
-  String.raw`^(?:${HOST}named(?:\[\d+\])?: )?(?:queries: )?(?:info: )?client (?:@0x[\da-f]+ )?` +
+  String.raw`^(?:${HOST}named(?:\[\d+\])?: (?:\d\d-[A-Z][a-z]{2}-\d{4} [\d:.]+ |${ISO_TIME})?)?(?:queries: )?(?:info: )?client (?:@0x[\da-f]+ )?` +
     String.raw`(?<client>${ADDRESS})${SCOPE}#(?<port>\d+)(?:/key \S+)? \(\S+\): (?:view [^:]+: )?` +
     String.raw`query: (?<name>\S+) IN (?<type>[\w-]+) \+(?<flags>\S*) \((?<server>${ADDRESS})${SCOPE}\)(?: \[ECS \S+\])?$`,
 );

@@ -1,0 +1,90 @@
+/** Logs that the node sees only through a copy, which rsync replaces each time, or through a link. */
+import { renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { expect, test } from 'vitest';
+import { config, type LogConfig } from '#actors/telemetry/config.ts';
+import { follow, logOf } from '#actors/telemetry/logs/following.ts';
+import { logReading } from '#actors/telemetry/logs/reading.ts';
+import { pieceAfter, placeOf } from '#actors/telemetry/logs/rotation.ts';
+import { logFolder } from '#test/kit/traffic/judged-log.ts';
+
+/** The contents of files, by what their names add to that of the log. */
+type Copies = { readonly [suffix: string]: string | Uint8Array };
+
+/** One round of copies arrives each time that the reader waits. Each wait takes 25 seconds. */
+const mirrored = async (...rounds: Copies[]) => {
+  const file = path.join(logFolder(), 'eve.json');
+  const source = config.parse({ source: { kind: 'eve', path: file } }).source as LogConfig;
+  const seen: unknown[] = [];
+  const say = (level: string, text: string) => void (level === 'warn' && seen.push(text));
+  let nowMs = 0;
+  const { signal } = new AbortController();
+  const how = {
+    source,
+    report: { emit: () => {}, log: say },
+    signal,
+    everyMs: 0,
+    now: () => nowMs,
+  };
+  const log = logOf(how, file, undefined);
+  for await (const news of follow(log, how)) {
+    if (news.kind === 'lines') {
+      for (const { text, end } of news.lines) {
+        seen.push(text);
+        log.end = end;
+      }
+    } else if (news.kind === 'fileEnd') seen.push('end');
+    else if (news.kind === 'quiet' && rounds.length === 0) break;
+    else {
+      nowMs += 25_000;
+      for (const [suffix, content] of Object.entries(rounds.shift() ?? {})) {
+        writeFileSync(`${file}.part`, content);
+        renameSync(`${file}.part`, file + suffix);
+      }
+    }
+  }
+  return seen;
+};
+
+test('a line that one copy cuts is read whole from the next', async () => {
+  expect(await mirrored({ '': 'a\nb' }, { '': 'a\nbb' }, { '': 'a\nbbb\n' })).toEqual(['a', 'bbb']);
+});
+
+test.each<[string, Copies[]]>([
+  ['with the new log', [{ '': 'd\n', '.1': 'a\nb\nc\n' }]],
+  ['after the new log', [{ '': 'a\nb\n' }, { '': 'd\n' }, {}, { '.1': 'a\nb\nc\n' }]],
+  ['compressed', [{ '': 'a\nb\n' }, { '': 'd\n' }, { '.1.gz': gzipSync('a\nb\nc\n') }]],
+])('the end of a log is read from its rotated copy, which arrives %s', async (_, rounds) => {
+  expect(await mirrored({ '': 'a\n' }, ...rounds)).toEqual(['a', 'b', 'c', 'end', 'd']);
+});
+
+test('a mirror without the rotated files is warned of', async () => {
+  const seen = await mirrored({ '': 'a\n' }, { '': 'a\nb\n' }, { '': 'd\n' });
+  expect(seen).toEqual(['a', 'b', expect.stringContaining('no longer beside it'), 'd']);
+});
+
+test('a log that is deleted and begun anew is no mirror', async () => {
+  expect(await mirrored({ '': 'a\nb' }, { '': 'd\n' })).toEqual(['a', 'b', 'end', 'd']);
+});
+
+test('the rotated files of a link are found beside its target, also before the next log exists', async () => {
+  const [link, target] = [path.join(logFolder(), 'dns.log'), path.join(logFolder(), '0.log')];
+  symlinkSync(path.relative(path.dirname(link), target), link);
+  writeFileSync(`${target}.20270101-183000`, 'a\nb\n');
+  const found = { isLost: false, piece: { offset: 2, file: { name: '0.log.20270101-183000' } } };
+  expect(await pieceAfter(link, placeOf(Buffer.from('a\n'), 2))).toMatchObject(found);
+  writeFileSync(target, 'c\n');
+  expect(await pieceAfter(link, placeOf(Buffer.from('a\n'), 2))).toMatchObject(found);
+});
+
+test('a Suricata that writes one log for each thread is named', async () => {
+  const folder = logFolder();
+  writeFileSync(path.join(folder, 'eve.1.json'), '');
+  const settings = config.parse({ source: { kind: 'eve', path: path.join(folder, 'eve.json') } });
+  const { promise, resolve } = Promise.withResolvers<string>();
+  const report = { emit: () => {}, log: (_: string, text: string) => resolve(text) };
+  const reading = logReading(settings.source as LogConfig, { rows: 0 }, settings, report, Date.now);
+  void reading.next();
+  expect(await promise.finally(reading.close)).toContain('threaded: no');
+});
