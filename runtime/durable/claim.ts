@@ -1,33 +1,46 @@
 /** Keeps other systems out of a mailbox, and notices if its files are deleted: SQLite would go on writing to them without an error. */
 import { closeSync, existsSync, fstatSync, openSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { lockFile } from '#native/file-lock.ts';
-import type { Store } from '#native/store.ts';
+import { makeFolder } from '#native/folders.ts';
+import { openingFault, openStore, type Store, type StoreOptions } from '#native/store.ts';
 
 export type Claim = {
+  readonly store: Store;
   /** A file that was only moved is not deleted. */
   readonly isDeleted: () => boolean;
   /** Closes the store too. */
   readonly close: () => void;
 };
 
-/** Closes the store if it cannot be claimed. */
-export const claim = (store: Store, file: string): Claim => {
+const lockOf = (file: string): (() => void) | undefined => {
+  try {
+    makeFolder(dirname(file));
+    return lockFile(`${file}.lock`);
+  } catch (fault) {
+    throw openingFault(fault, file, 'unreadable');
+  }
+};
+
+/** The lock is taken first, or a new release would migrate the store of a running older one. */
+export const claim = (file: string, options: StoreOptions): Claim => {
+  const unlock = lockOf(file);
+  if (unlock === undefined)
+    throw new Error(`another system has the mailbox ${file} open: give each its own dataDir`);
   const descriptors: number[] = [];
-  let unlock: (() => void) | undefined;
+  let store: Store | undefined;
   const close = (): void => {
-    store.close(); // This comes first, because closing any descriptor of a file releases SQLite's locks on it.
+    store?.close(); // This comes first, because closing any descriptor of a file releases SQLite's locks on it.
     for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
-    unlock?.();
+    unlock();
   };
   try {
-    unlock = lockFile(`${file}.lock`);
-    if (unlock === undefined)
-      throw new Error(`another system has the mailbox ${file} open: give each its own dataDir`);
+    store = openStore(file, options);
     for (const one of [file, `${file}-wal`].filter(existsSync))
       descriptors.push(openSync(one, 'r'));
   } catch (fault) {
     close();
     throw fault;
   }
-  return { isDeleted: () => descriptors.some((one) => fstatSync(one).nlink === 0), close };
+  return { store, isDeleted: () => descriptors.some((one) => fstatSync(one).nlink === 0), close };
 };

@@ -3,7 +3,7 @@
  * duplicates are recognised across restarts. A topic keeps order only within a partition, and a sender moves to another one when
  * partitions are added. So there is a last number for each partition, and later letters cannot hide those that they overtake.
  */
-import { openStore, type Store } from '#native/store.ts';
+import type { Store } from '#native/store.ts';
 import { READ_MARKS_TABLE, readMarks } from '../bus/read-marks.ts';
 import type { BusPosition, BusRecord } from '../bus/record.ts';
 import { claim } from './claim.ts';
@@ -93,8 +93,7 @@ const adderIn = (store: Store): ((letter: Letter) => number) => {
 };
 
 export const openLetters = (file: string) => {
-  const store = openStore(file, { migrations: MIGRATIONS });
-  const { isDeleted, close } = claim(store, file);
+  const { store, isDeleted, close } = claim(file, { migrations: MIGRATIONS });
   const reading = readingIn(store);
   const senders = sendersIn(store);
   const add = adderIn(store);

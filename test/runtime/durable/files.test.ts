@@ -2,6 +2,7 @@
 import { renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { lockFile } from '#native/file-lock.ts';
 import { DatabaseSync } from '#native/sqlite.ts';
 import { address, delivery, oneOf, u32 } from '#runtime/actor.ts';
 import type { Self } from '#runtime/durable/core.ts';
@@ -67,13 +68,17 @@ test('layouts beyond the limit are stored and counted with their letters', () =>
   expect(letters.held()).toEqual({ count: 1, bytes: 5 + 256 + 1997 });
 });
 
-test('the backlog of a release without shared layouts is read whole', () => {
+test('the backlog of a release without shared layouts is read whole, but only once that release has ended', () => {
   const { letters, file } = opened();
   letters.keep(orders(2));
   letters.close();
   const db = new DatabaseSync(file);
   db.exec(`UPDATE letters SET layout = (SELECT text FROM layouts); DROP TABLE layouts;
     ALTER TABLE letters DROP COLUMN layout_id; PRAGMA user_version = 2`);
+  const unlock = lockFile(`${file}.lock`);
+  expect(() => openLetters(file)).toThrow('another system');
+  expect(db.prepare('PRAGMA user_version').get()).toEqual({ user_version: 2 });
+  unlock?.();
   db.close();
   const later = openLetters(file);
   later.keep(orders(3));
