@@ -10,85 +10,94 @@ import type { Ticket } from './own-messages.ts';
 /** How far a feed reads ahead. Timers and the program's messages wait behind that many, and a crash loses them. */
 const AHEAD_MAX = 256;
 const AHEAD_BYTES = 4 << 20;
+/** With this many open requests and deliveries, a feed reads no more. Further ones would soon fail, where tells would wait. */
+const OPEN_MAX = 256;
 
-/** The messages of one feed that the actor has not handled yet. */
-class ReadAhead implements Ticket {
+type Fed = ActorContext & {
+  readonly asking: { readonly open: number };
+  readonly deliveries: { readonly pending: number };
+};
+
+/** One stream. It is also the ticket of its messages, and so knows how many of them wait. */
+export class Feed implements Ticket {
   withdrawn = false;
-  private count = 0;
-  private bytes = 0;
-  private resume: (() => void) | undefined;
+  private readonly mailbox: Fed;
+  private readonly host: Host;
+  private readonly signal: AbortSignal | undefined;
+  private unhandled = 0;
+  private isAwaitingSource = true;
+  private readonly abandoned = Promise.withResolvers<false>();
+  private waiting: { readonly isOver: () => boolean; readonly resume: () => void } | undefined;
 
-  /** Returns false if the feed has to wait now. */
-  add(message: Message): boolean {
-    this.bytes += messageSize(message);
-    return ++this.count < AHEAD_MAX && this.bytes < AHEAD_BYTES;
+  constructor(mailbox: Fed, host: Host, signal: AbortSignal | undefined) {
+    this.mailbox = mailbox;
+    this.host = host;
+    this.signal = signal;
   }
 
   handled(): void {
-    if (--this.count === 0) this.release();
+    this.unhandled--;
   }
 
-  get isEmpty(): boolean {
-    return this.count === 0;
-  }
-
-  /** Resolves when all have been handled, or never will be. */
-  released(): Promise<void> {
-    return new Promise((resolve) => {
-      this.resume = resolve;
-    });
-  }
-
-  release(): void {
-    this.bytes = 0;
-    this.resume?.();
-    this.resume = undefined;
-  }
-}
-
-export class Feeds {
-  private readonly mailbox: ActorContext;
-  private readonly host: Host;
-  private readonly running = new Set<ReadAhead>();
-
-  constructor(mailbox: ActorContext, host: Host) {
-    this.mailbox = mailbox;
-    this.host = host;
-  }
-
-  get pending(): number {
-    return this.running.size;
-  }
+  /** Called after each turn of the actor, when it has ended, and when the signal aborts. */
+  readonly check = (): void => {
+    if (this.isAwaitingSource && this.isCancelled()) this.abandoned.resolve(false);
+    if (this.waiting?.isOver() !== true) return;
+    this.waiting.resume();
+    this.waiting = undefined;
+  };
 
   async run<T>(source: Source<T>, messageOf: (item: T) => Message): Promise<boolean> {
-    const { mailbox } = this;
-    const ahead = new ReadAhead();
-    this.running.add(ahead);
+    if (this.isCancelled()) return false;
+    this.signal?.addEventListener('abort', this.check);
+    let isRead = false;
     try {
-      for await (const item of source) {
-        const message = checked(messageOf(item));
-        if (mailbox.closed) this.host.dead(mailbox, 'actor-stopped', 'io', message.kind, true);
-        else {
-          mailbox.own({ message, trace: undefined, cause: CAUSE.io, ticket: ahead });
-          if (!ahead.add(message)) await ahead.released();
-        }
-        if (mailbox.closed) return false; // Leaving the loop closes the source.
-      }
-      if (mailbox.closed) return false; // The io's `close` may have ended the source early.
+      isRead = await Promise.race([this.read(source, messageOf), this.abandoned.promise]);
     } catch (error) {
-      // A stream that the io's `close` destroys reports that as an error.
-      if (mailbox.closed) return false;
-      throw error;
+      if (!this.isCancelled()) throw error; // A stream that is destroyed on purpose reports an error too.
     } finally {
+      this.signal?.removeEventListener('abort', this.check);
       // The items before an error are handled too, because the rejection usually crashes the actor.
-      if (!ahead.isEmpty && !mailbox.closed) await ahead.released();
-      this.running.delete(ahead);
+      await this.until(() => this.unhandled === 0 || this.mailbox.closed);
     }
-    return ahead.isEmpty;
+    return isRead && this.unhandled === 0;
   }
 
-  close(): void {
-    for (const ahead of this.running) ahead.release();
+  /** Leaving the loop ends the source's iterator. */
+  private async read<T>(source: Source<T>, messageOf: (item: T) => Message): Promise<boolean> {
+    const { mailbox } = this;
+    let bytes = 0;
+    for await (const item of source) {
+      this.isAwaitingSource = false;
+      const message = checked(messageOf(item));
+      if (mailbox.closed) {
+        this.host.dead(mailbox, 'actor-stopped', 'io', message.kind, true);
+        return false;
+      }
+      bytes = (this.unhandled++ === 0 ? 0 : bytes) + messageSize(message);
+      mailbox.own({ message, trace: undefined, cause: CAUSE.io, ticket: this });
+      if (this.isCancelled()) return false; // This item had been requested before.
+      if (this.unhandled >= AHEAD_MAX || bytes >= AHEAD_BYTES || this.isCongested())
+        await this.until(() => this.isCancelled() || (this.unhandled === 0 && !this.isCongested()));
+      if (this.isCancelled()) return false;
+      this.isAwaitingSource = true;
+    }
+    return !this.isCancelled();
+  }
+
+  private isCancelled(): boolean {
+    return this.mailbox.closed || this.signal?.aborted === true;
+  }
+
+  private isCongested(): boolean {
+    return this.mailbox.asking.open + this.mailbox.deliveries.pending >= OPEN_MAX;
+  }
+
+  private until(isOver: () => boolean): Promise<void> {
+    return new Promise((resume) => {
+      this.waiting = { isOver, resume };
+      this.check();
+    });
   }
 }
 

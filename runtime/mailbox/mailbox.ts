@@ -30,7 +30,7 @@ import { Deadlines } from './deadlines.ts';
 import { Deliveries } from './deliveries.ts';
 import { OutEnvelope } from './envelope.ts';
 import { Evacuation } from './evacuation.ts';
-import { Feeds } from './feeds.ts';
+import { Feed } from './feeds.ts';
 import { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Identity } from './identity.ts';
@@ -93,7 +93,7 @@ export class Mailbox implements ActorContext {
   /** Settles when the last io adapter has closed. */
   closing: Promise<void> | undefined;
   /** Made for the first stream that the actor's io feeds it. */
-  private feeds: Feeds | undefined;
+  private feeds: Set<Feed> | undefined;
   /** The input that the next pass begins with, so that all inputs get their turn. */
   nextInput = 0;
   closed = false;
@@ -193,9 +193,20 @@ export class Mailbox implements ActorContext {
     return true;
   }
 
-  feed<T>(source: Source<T>, messageOf: (item: T) => Message): Promise<boolean> {
-    this.feeds ??= new Feeds(this, this.host);
-    return this.feeds.run(source, messageOf);
+  feed<T>(
+    source: Source<T>,
+    messageOf: (item: T) => Message,
+    signal?: AbortSignal,
+  ): Promise<boolean> {
+    const feed = new Feed(this, this.host, signal);
+    this.feeds ??= new Set();
+    this.feeds.add(feed);
+    return feed.run(source, messageOf).finally(() => this.feeds?.delete(feed));
+  }
+
+  /** Lets the feeds that wait for this actor go on, or end. */
+  checkFeeds(): void {
+    if (this.feeds !== undefined) for (const feed of this.feeds) feed.check();
   }
 
   /** Kind of the message that is being handled, or `start` or `drain`. */
@@ -237,7 +248,7 @@ export class Mailbox implements ActorContext {
     const { timers, deliveries, receipts, stashed, held, fx } = this;
     const pending = timers.pending + deliveries.pending + receipts.pending + stashed.pending;
     if (this.isWatching || pending + held.length + fx.starting.pending > 0) return false;
-    return !this.suspended && !this.waiting() && !this.owed?.any() && !this.feeds?.pending;
+    return !this.suspended && !this.waiting() && !this.owed?.any() && !this.feeds?.size;
   }
 
   /** From now on, the actor is not `settled` while an asker waits for its answer. */
@@ -311,7 +322,7 @@ export class Mailbox implements ActorContext {
     this.evacuation.close();
     this.flight.close();
     this.host.program.ended(this, hasCrashed);
-    this.feeds?.close();
+    this.checkFeeds();
     this.timers.clear();
     this.watches.clear();
     this.cancellations.clear();

@@ -55,7 +55,7 @@ export const portOf = (
   };
   return {
     deliver: (message, traceparent) => mailbox.deliver(message, traceparent),
-    [FEED]: (source, messageOf) => mailbox.feed(source, messageOf),
+    [FEED]: (source, messageOf, signal) => mailbox.feed(source, messageOf, signal),
     traceparent: around.traceparent,
     path: mailbox.path,
     incarnation: mailbox.out.incarnation,

@@ -322,6 +322,7 @@ export class Shell {
     mailbox.nextInput = inputs.length === 0 ? 0 : (first + 1) % inputs.length;
     account.waiting(depth);
     if (n === 0) mailbox.relieved = false;
+    else mailbox.checkFeeds();
     if (this.dirty.length > 0) this.flush();
     return n;
   }

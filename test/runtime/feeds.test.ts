@@ -36,6 +36,28 @@ test('an actor with an endless feed answers and stops', async () => {
   expect(await system.stop()).toMatchObject({ reason: 'asked' });
 });
 
+test.each(['feed', 'silent'])('%s: a signal ends it, and loses nothing', async (way) => {
+  const { system, logged } = await reading(way, Number.POSITIVE_INFINITY);
+  await system.tell(streamed, { kind: 'read', way: 'abort', rows: 0, badRow: 0 });
+  expect(await logged(/whole/)).toBe('whole: false');
+  await system.whenIdle(PATIENCE_MS);
+  expect(system.deadLetters().total).toBe(0);
+});
+
+test('a feed waits for the receiver of its deliveries', async () => {
+  const { system, texts, logged, count } = await reading('feed', 0);
+  await logged(/whole/);
+  await system.start(streamed, { name: 'worker', module: fixture('streamed') });
+  await system.inside.suspend('worker');
+  await system.tell(streamed, { kind: 'read', way: 'forward', rows: 5000, badRow: -1 });
+  for (let k = 0; k < 10; k++) await count();
+  expect(await count()).toMatchObject({ value: { handled: 256 } });
+  await system.inside.resume('worker');
+  await system.whenIdle(PATIENCE_MS);
+  expect(await count()).toMatchObject({ value: { handled: 5000 } });
+  expect(texts()).not.toContain('refused');
+});
+
 test('a crash closes the source, and the rows that were read ahead are dead letters', async () => {
   const { system, texts, logged } = await reading('feed', Number.POSITIVE_INFINITY, 10);
   expect(await logged(/whole/)).toBe('whole: false');

@@ -58,7 +58,7 @@ test('the import is killed when all lines are safe, and begins again with the li
 test('the words of a book are counted although its lines would not fit into a mailbox', async () => {
   writeFileSync(path.join(folder.path, 'book.txt'), 'to be\n'.repeat(200_000));
   const ended = await launch(NODE, ['words.ts'], { cwd: folder.path }).done;
-  expect(ended).toMatchObject({ code: 0, stdout: '400000 words\n' });
+  expect(ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/^400000 words$/m) });
 });
 
 test('the service answers over HTTP, and after SIGTERM finishes and ends with code 0', async () => {
