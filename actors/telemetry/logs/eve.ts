@@ -58,13 +58,18 @@ const READ: ReadonlyMap<unknown, (event: Fields) => Told> = new Map([
 
 export const eveEventOf = (event: Fields): Told => READ.get(event.event_type)?.(event) ?? 'other';
 
+const faultOf = (text: string): string =>
+  /^[^{]* suricata(?:\[\d+\])?:? +\{/.test(text)
+    ? 'it has a prefix of syslog: set `filetype: regular` in the eve-log of Suricata'
+    : 'it is not a complete JSON object';
+
 export const eveFormat = (): LogFormat => {
   let isOfCapture = false;
   return {
     header: () => undefined,
     line: (text) => {
       const event = objectIn(text);
-      if (event === undefined) return { fault: 'it is not a complete JSON object' };
+      if (event === undefined) return { fault: faultOf(text) };
       if (event.event_type === undefined) {
         return { fault: 'it has no event_type: give the log eve.json of Suricata' };
       }

@@ -11,6 +11,7 @@ import { eveFormat } from './eve.ts';
 import type { LogFormat } from './format.ts';
 import { growing } from './growing.ts';
 import { type LogLine, logLines } from './lines.ts';
+import { whileCopied } from './mirror.ts';
 import { resolverFormat } from './resolvers/format.ts';
 import {
   headOf,
@@ -91,30 +92,25 @@ async function* whole(log: Log, piece: Piece, head: Uint8Array): AsyncGenerator<
   yield { kind: 'fileEnd', fault: file.fault() };
 }
 
-/** rsync copies the new log before the rotated one, which has the end of the old log. */
-const COPY_WAIT_MS = 60_000;
-const COPY_POLL_MS = 250;
-
-/** Whether the lines of a deleted file go on in a copy. If a mirror never gets that copy, the next search reports the loss. */
+/**
+ * Whether the lines of a deleted file go on in a copy. If a mirror lacks that copy, the next search reports the loss. An empty file
+ * has no place.
+ */
 async function* goesOnInCopy(
   log: Log,
-  place: LogPlace,
-  { now, signal }: Following,
+  place: LogPlace | undefined,
+  signal: AbortSignal,
 ): AsyncGenerator<News, boolean, void> {
-  const sinceMs = now();
-  while (!signal.aborted && Math.abs(now() - sinceMs) < COPY_WAIT_MS) {
-    const { piece, isLost } = await pieceAfter(log.path, place);
-    if (piece !== undefined && !isLost) {
-      log.isMirrored ||= piece.isCurrent;
-      return log.isMirrored || piece.file.bytes > place.offset;
-    }
-    const isShortened = piece !== undefined && piece.offset > 0;
-    if (!log.isMirrored || isShortened) return false;
-    yield { kind: 'stalled' };
-    await pause(COPY_POLL_MS, signal);
+  const copy = async (): Promise<Piece | undefined> => {
+    const found = place && (await pieceAfter(log.path, place));
+    return found?.isLost === false ? found.piece : undefined;
+  };
+  if ((await copy())?.isCurrent === true) {
+    log.isMirrored = true;
+    return true;
   }
-  log.isMirrored = false;
-  return true;
+  for await (const _ of whileCopied(log.path, signal)) yield { kind: 'stalled' };
+  return signal.aborted || log.isMirrored || (await copy()) !== undefined;
 }
 
 /** Follows a growing file. `before` is the place that led to it, and remains the position while the file is empty. */
@@ -131,8 +127,8 @@ async function* written(
     else yield { kind: piece.isCurrent || existsSync(log.path) ? 'quiet' : 'missing' };
   }
   if (how.signal.aborted || file.isOutdated()) return;
-  const unlinkedAt = file.isUnlinked() ? file.place(log.end, false) : undefined;
-  if (unlinkedAt !== undefined && (yield* goesOnInCopy(log, unlinkedAt, how))) return;
+  if (file.isUnlinked() && (yield* goesOnInCopy(log, file.place(log.end, false), how.signal)))
+    return;
   // If the log was truncated, its unfinished last line is complete in the rotated copy.
   if (!file.isEmptied()) yield { kind: 'lines', lines: lines.rest() };
   log.placeAt = (offset) => file.place(offset, !file.isEmptied()) ?? before;

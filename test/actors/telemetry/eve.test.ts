@@ -134,3 +134,8 @@ test('a log to which Suricata once added the events of a capture is in order aga
   });
   expect(states).toEqual([false, true, true, false]);
 });
+
+test('an event that has gone through syslog is refused with that cause', () => {
+  const line = 'Jan  1 19:02:45 vm suricata[7]: {"event_type":"flow"}';
+  expect(eveFormat().line(line)).toEqual({ fault: expect.stringContaining('filetype: regular') });
+});

@@ -10,22 +10,21 @@ import { pieceAfter, placeOf } from '#actors/telemetry/logs/rotation.ts';
 import { logFolder } from '#test/kit/traffic/judged-log.ts';
 
 /** The contents of files, by what their names add to that of the log. */
-type Copies = { readonly [suffix: string]: string | Uint8Array };
+type Copies = { readonly [suffix: string]: string | Uint8Array | undefined };
 
-/** One round of copies arrives each time that the reader waits. Each wait takes 25 seconds. */
+/** One round of copies arrives each time that the reader waits. A file without content is still being copied. */
 const mirrored = async (...rounds: Copies[]) => {
   const file = path.join(logFolder(), 'eve.json');
   const source = config.parse({ source: { kind: 'eve', path: file } }).source as LogConfig;
   const seen: unknown[] = [];
   const say = (level: string, text: string) => void (level === 'warn' && seen.push(text));
-  let nowMs = 0;
   const { signal } = new AbortController();
   const how = {
     source,
     report: { emit: () => {}, log: say },
     signal,
     everyMs: 0,
-    now: () => nowMs,
+    now: Date.now,
   };
   const log = logOf(how, file, undefined);
   for await (const news of follow(log, how)) {
@@ -37,10 +36,10 @@ const mirrored = async (...rounds: Copies[]) => {
     } else if (news.kind === 'fileEnd') seen.push('end');
     else if (news.kind === 'quiet' && rounds.length === 0) break;
     else {
-      nowMs += 25_000;
       for (const [suffix, content] of Object.entries(rounds.shift() ?? {})) {
-        writeFileSync(`${file}.part`, content);
-        renameSync(`${file}.part`, file + suffix);
+        const temporary = path.join(path.dirname(file), `.eve.json${suffix}.Ab12Cd`);
+        writeFileSync(temporary, content ?? '');
+        if (content !== undefined) renameSync(temporary, file + suffix);
       }
     }
   }
@@ -53,10 +52,15 @@ test('a line that one copy cuts is read whole from the next', async () => {
 
 test.each<[string, Copies[]]>([
   ['with the new log', [{ '': 'd\n', '.1': 'a\nb\nc\n' }]],
-  ['after the new log', [{ '': 'a\nb\n' }, { '': 'd\n' }, {}, { '.1': 'a\nb\nc\n' }]],
-  ['compressed', [{ '': 'a\nb\n' }, { '': 'd\n' }, { '.1.gz': gzipSync('a\nb\nc\n') }]],
+  ['slowly', [{ '': 'd\n', '.1': undefined }, {}, {}, {}, {}, {}, { '.1': 'a\nb\nc\n' }]],
+  ['compressed', [{ '': 'd\n' }, { '.1.gz': gzipSync('a\nb\nc\n') }]],
 ])('the end of a log is read from its rotated copy, which arrives %s', async (_, rounds) => {
   expect(await mirrored({ '': 'a\n' }, ...rounds)).toEqual(['a', 'b', 'c', 'end', 'd']);
+});
+
+test('a rotated file is awaited although the last copy of the log was empty', async () => {
+  const seen = await mirrored({ '': '' }, { '': 'b\n' }, {}, { '.1': 'a\n' });
+  expect(seen.filter((one) => one !== 'end')).toEqual(['a', 'b']);
 });
 
 test('a mirror without the rotated files is warned of', async () => {

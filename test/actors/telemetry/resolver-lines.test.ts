@@ -301,3 +301,14 @@ test.each([
     expect.stringMatching(/^10\.0\.0\.9.*example\.org/),
   ]);
 });
+
+test.each([
+  ['vm dnsmasq[7] ', 1],
+  ['127.0.0.1 dnsmasq[7]:  ', 1],
+  ['vm/127.0.0.1 dnsmasq[7]: ', 1],
+  ['vm sudo dnsmasq[7] ', 0],
+])('behind "%s" of a syslog server, %i queries are read', (prefix, count) => {
+  expect(said([`Dec 27 00:33:25 ${prefix}query[A] a.example.org from 10.0.0.9`])).toHaveLength(
+    count,
+  );
+});

@@ -128,6 +128,12 @@ const coredns = (text: string): Said | undefined => {
   return { kind: 'reply', query, key: undefined, isLost: code === NO_SUCH_NAME };
 };
 
+const parsed = (text: string): Said | undefined =>
+  dnsmasq(text) ?? unbound(text) ?? bind(text) ?? coredns(text);
+
+/** A syslog server may chain host names, and after RFC 5424 it writes the tag without a colon, or with a second space. */
+const RELAYED = /^[\w.:/@-]*\w ((?:dnsmasq|unbound|named|coredns)(?:\[\d+\])?):? {1,2}/;
+
 /** Undefined for a line of another program, or about something else. */
 export const saidIn = (text: string): Said | undefined =>
-  dnsmasq(text) ?? unbound(text) ?? bind(text) ?? coredns(text);
+  parsed(text) ?? (RELAYED.test(text) ? parsed(text.replace(RELAYED, '$1: ')) : undefined);

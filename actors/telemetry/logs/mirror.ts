@@ -1,0 +1,35 @@
+/** After a rotation, rsync copies the new log first, and then the rotated files, which have the lines before it. */
+import { readdirSync } from 'node:fs';
+import path from 'node:path';
+import { pause } from '#native/pause.ts';
+import { codeOf } from '../files.ts';
+import { familyOf } from '../inspect.ts';
+
+const POLL_MS = 250;
+/** The copy counts as complete after a second without a temporary file, or after five minutes, because one may be left over. */
+const CALM_POLLS = 4;
+const POLLS_MAX = 1200;
+
+/** rsync writes `eve.json.1` as `.eve.json.1.Ab12Cd`, and renames it then. */
+const TEMPORARY = /^\.(.+)\.\w{6}$/;
+
+const isBeingCopied = (log: string): boolean => {
+  const family = familyOf(path.basename(log));
+  try {
+    const names = readdirSync(path.dirname(log)).flatMap((one) => TEMPORARY.exec(one)?.[1] ?? []);
+    return names.some((name) => familyOf(name) === family);
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return false;
+    throw error;
+  }
+};
+
+/** Yields before each pause, until no more files of the log arrive. */
+export async function* whileCopied(log: string, signal: AbortSignal): AsyncGenerator<void> {
+  let calm = 0;
+  for (let polls = 0; polls < POLLS_MAX && calm < CALM_POLLS && !signal.aborted; polls++) {
+    yield;
+    await pause(POLL_MS, signal);
+    calm = isBeingCopied(log) ? 0 : calm + 1;
+  }
+}
