@@ -105,14 +105,19 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const isReset = at(F.rst_flag_cnt) > 0;
   const synAck = at(F.syn_flag_cnt) > 1;
   // A health check resets the connection that it has just established.
-  const isMade = complete || (synAck && at(F.ack_flag_cnt) > 1 && isExported);
+  // A table counts the flags of every packet, so repeated SYNs and their resets must not pass for a handshake.
+  const isShaken =
+    isExported ||
+    (backward > 0 && forward > 1 && at(F.rst_flag_cnt) === 1 && at(F.syn_flag_cnt) === 2);
+  const isMade = complete || (synAck && at(F.ack_flag_cnt) > 1 && isShaken);
   const refused = isTcp && isReset && backBytes === 0 && foreBytes === 0;
   // A reset, a SYN-ACK, and data for a connection that the receiver has forgotten are not probes.
   const isProbe =
     strays > 0 && foreBytes === 0 && at(F.syn_flag_cnt) === 0 && (backward > 0 || !isReset);
   // A SYN flood from one port is a single flow, with more SYNs than any stack retransmits.
+  const mayBeSyns = isExported || at(F.syn_flag_cnt) > SEGMENT_REPEATS_MAX;
   const syns =
-    isExported && !isMade && forward > SEGMENT_REPEATS_MAX && foreBytes === 0 ? perSecond : 1;
+    mayBeSyns && !isMade && forward > SEGMENT_REPEATS_MAX && foreBytes === 0 ? perSecond : 1;
   const talked = foreBytes > 0 && backBytes > 0;
   const novelty = isTcp && talked && seconds > RECENT_S ? share : 1;
   return {

@@ -10,6 +10,7 @@ import { isSampled, type Reporter, type Step } from '../step.ts';
 import { straysIn } from '../stray-times.ts';
 import { lackOf } from './columns.ts';
 import { disorderIn, newDisorder, seeOrder } from './disorder.ts';
+import { flagLackIn, seeFlags } from './flagless.ts';
 import { type FlowReader, flowReader } from './reader.ts';
 import type { LabelTable, RowBatch } from './rows.ts';
 import type { DateOrder } from './times.ts';
@@ -77,16 +78,21 @@ export async function* tableSteps(
   };
   const reader = flowReader(fileIndex, batchMax, labels, malformed, dates);
   const disorder = newDisorder();
+  const flags = { hasFlags: false, tcpRows: 0 };
+  const see = (rows: RowBatch): void => {
+    seeOrder(disorder, rows);
+    seeFlags(flags, rows);
+  };
   let head: Uint8Array | undefined;
   for await (const chunk of opened.chunks()) {
     head ??= chunk.slice(0, FOREIGN_BYTES);
     const batches = chunk === DUE ? reader.begun() : reader.push(chunk);
-    for (const rows of batches) seeOrder(disorder, rows);
+    for (const rows of batches) see(rows);
     for (const rows of batches) yield { batch: batchOf(rows), fileEnd: false };
     if (reader.fault() !== undefined) break;
   }
   const rest = reader.end();
-  for (const rows of rest) seeOrder(disorder, rows);
+  for (const rows of rest) see(rows);
   const last = rest.pop();
   for (const rows of rest) yield { batch: batchOf(rows), fileEnd: false };
   const { rows } = reader.counts;
@@ -94,8 +100,8 @@ export async function* tableSteps(
   const mistaken = reader.layout() === undefined && head && mistakenFor('flows', head);
   const fault = mistaken ? `it ${mistaken}` : (reader.fault() ?? opened.fault());
   const account = accountOf(reader, reasons, fault && `${file.path}: ${fault}`);
-  const unsorted = disorderIn(disorder);
-  if (unsorted !== undefined) report.log('warn', `${file.path}: ${unsorted}`);
+  for (const flaw of [disorderIn(disorder), flagLackIn(flags)])
+    if (flaw !== undefined) report.log('warn', `${file.path}: ${flaw}`);
   sayEnd(file, reader, account, fault, report);
   yield { batch: last === undefined ? EMPTY : batchOf(last), fileEnd: true, account };
 }

@@ -10,8 +10,10 @@ const TCP = 6;
 const UDP = 17;
 /** The package writes the size of the IP header where CICFlowMeter has that of TCP or UDP. */
 const IP_HEADER_BYTES = 20;
-/** Ethernet frames without payload: of UDP, of TCP, of TCP with timestamps, and the largest usual SYN in a cooked capture. */
-const BARE = { udp: 42, tcp: 54, stamped: 66, syn: 84 } as const;
+/** Ethernet frames without payload: of UDP, of TCP, the same padded or with timestamps, and the largest usual SYN in a cooked capture. */
+const BARE = { udp: 42, tcp: 54, padded: 60, stamped: 66, syn: 84 } as const;
+/** What the options of a SYN usually add to those of later segments. */
+const SYN_OPTION_BYTES = 8;
 
 const FORWARD = {
   packets: F.tot_fwd_pkts,
@@ -46,7 +48,12 @@ const payloadOf = (v: Float32Array, side: typeof FORWARD): number => {
   const isSilent = v[F.psh_flag_cnt] === 0 || (side === FORWARD && v[F.fwd_act_data_pkts] === 0);
   if (isTcp && isSilent && v[side.max]! <= BARE.syn) return 0;
   const overhead = isTcp ? Math.min(v[side.min]!, BARE.stamped) : BARE.udp;
-  return Math.max(0, v[side.bytes]! - v[side.packets]! * overhead);
+  const synAcks = Math.min(1, v[F.syn_flag_cnt]!, v[F.tot_bwd_pkts]!);
+  const syns = side === FORWARD ? v[F.syn_flag_cnt]! - synAcks : synAcks;
+  // Options and data take the place of the padding. About half of the pushed segments are of each side.
+  const unpadded = overhead === BARE.padded ? syns + Math.floor(v[F.psh_flag_cnt]! / 2) : 0;
+  const headers = v[side.packets]! * overhead - unpadded * (BARE.padded - BARE.tcp);
+  return Math.max(0, v[side.bytes]! - headers - syns * SYN_OPTION_BYTES);
 };
 
 const dropRepeatedFirst = (v: Float32Array): void => {
@@ -62,5 +69,6 @@ const dropRepeatedFirst = (v: Float32Array): void => {
 export const correctPythonPort = (vector: Float32Array, unit: Unit): void => {
   if (!hasFrameSizes(vector, unit)) return;
   for (const side of [FORWARD, BACKWARD]) vector[side.bytes] = payloadOf(vector, side);
-  dropRepeatedFirst(vector);
+  // Versions that write microseconds repeat no packet. A table without durations does not show its unit.
+  if (unit.us === 1e6 || !unit.isTold) dropRepeatedFirst(vector);
 };

@@ -281,6 +281,17 @@ test('a table with wrong columns is refused by the names of those that are missi
   );
 });
 
+test.each([0, 1])('a table with %i SYNs is warned of only if it has none', async (syns) => {
+  const row = (syn_flag_cnt: number) => {
+    const cells: Record<string, number> = { protocol: 6, fin_flag_cnt: 1, syn_flag_cnt };
+    return `${FEATURE_NAMES.map((name) => cells[name] ?? 0)}\n`;
+  };
+  const file = put('flows.csv', TABLE + row(0).repeat(20) + row(syns) + row(0));
+  const opened = await open({ kind: 'flows', path: file });
+  await readAll(opened);
+  expect(opened.log.filter((line) => /^warn .* pyflowmeter/.test(line))).toHaveLength(1 - syns);
+});
+
 test.each([
   ['newest first', (k: number) => -10 * k, 1],
   ['shuffled', (k: number) => 100 * ((k * 17 + 39) % 40), 1],

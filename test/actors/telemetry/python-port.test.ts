@@ -48,7 +48,12 @@ test('a refused probe has one SYN', () => {
 
 test('commands that are no larger than a SYN remain payload', () => {
   const login = { syn_flag_cnt: 3, psh_flag_cnt: 4, fwd_act_data_pkts: 2 };
-  expect(read([74, 74, 66, 76, 76], [74, 96, 96, 66], login)).toEqual([4, 2, 36, 68]);
+  expect(read([74, 74, 66, 76, 76], [74, 96, 96, 66], login)).toEqual([4, 2, 20, 60]);
+  expect(read([62, 62, 60, 64, 64], [62, 84, 84, 60], login)).toEqual([4, 2, 20, 60]);
+});
+
+test('a version that writes microseconds keeps packets that have the same time', () => {
+  expect(read([74, 66, 66], [74], { syn_flag_cnt: 2, flow_duration: 1e6 })).toEqual([3, 2, 0, 0]);
 });
 
 test('a query of 30 bytes is one datagram of that size', () => {
