@@ -56,6 +56,7 @@ const mailboxOf = (
       catchUp: () => {},
       rest: 'awake',
       deliveries: { pending: 0 },
+      checkFeeds: () => {},
       asking: { waiting: 0 },
       interrupted: false,
     },

@@ -1,5 +1,5 @@
 /** Two nodes as each other's line sees them, without threads or a network. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { list, optional, str, struct, u32 } from '#runtime/actor.ts';
 import { Line } from '#runtime/remote/line.ts';
@@ -55,13 +55,10 @@ const node = (name: string, own: number, scorer: Declaration, other: () => Node)
     log: (_: string, text: string) => log.push(text),
   };
   const write = (frame: Uint8Array): void => void other().inbox.push(frame.slice());
-  return {
-    line: new Line(name, stage as unknown as Stage, write, () => {}),
-    inbox,
-    said,
-    log,
-    ignored,
-  };
+  const line = new Line(name, stage as unknown as Stage, write, () => {});
+  // A connected line that is short of credit keeps setting a timer, which would outlive this file.
+  onTestFinished(() => line.connected(false));
+  return { line, inbox, said, log, ignored };
 };
 
 /** Until neither has anything to say. */
