@@ -7,13 +7,16 @@ import type { Message } from './message.ts';
 import { messageSize } from './message-size.ts';
 import type { Ticket } from './own-messages.ts';
 
-/** How far a feed reads ahead. Timers and the program's messages wait behind that many, and a crash loses them. */
-const AHEAD_MAX = 256;
+/**
+ * The limit on the waiting items of all feeds of an actor, together with its open requests and deliveries. Those fail beyond their own
+ * limits, where tells would wait. Timers and the program's messages wait behind the items, and a crash loses them.
+ */
+const UNFINISHED_MAX = 256;
+/** How far each feed reads ahead. */
 const AHEAD_BYTES = 4 << 20;
-/** With this many open requests and deliveries, a feed reads no more. Further ones would soon fail, where tells would wait. */
-const OPEN_MAX = 256;
 
 type Fed = ActorContext & {
+  fedItems: number;
   readonly asking: { readonly open: number };
   readonly deliveries: { readonly pending: number };
 };
@@ -37,6 +40,7 @@ export class Feed implements Ticket {
 
   handled(): void {
     this.unhandled--;
+    this.mailbox.fedItems--;
   }
 
   /** Called after each turn of the actor, when it has ended, and when the signal aborts. */
@@ -75,9 +79,10 @@ export class Feed implements Ticket {
         return false;
       }
       bytes = (this.unhandled++ === 0 ? 0 : bytes) + messageSize(message);
+      mailbox.fedItems++;
       mailbox.own({ message, trace: undefined, cause: CAUSE.io, ticket: this });
       if (this.isCancelled()) return false; // This item had been requested before.
-      if (this.unhandled >= AHEAD_MAX || bytes >= AHEAD_BYTES || this.isCongested())
+      if (bytes >= AHEAD_BYTES || this.isCongested())
         await this.until(() => this.isCancelled() || (this.unhandled === 0 && !this.isCongested()));
       if (this.isCancelled()) return false;
       this.isAwaitingSource = true;
@@ -90,7 +95,8 @@ export class Feed implements Ticket {
   }
 
   private isCongested(): boolean {
-    return this.mailbox.asking.open + this.mailbox.deliveries.pending >= OPEN_MAX;
+    const { fedItems, asking, deliveries } = this.mailbox;
+    return fedItems + asking.open + deliveries.pending >= UNFINISHED_MAX;
   }
 
   private until(isOver: () => boolean): Promise<void> {

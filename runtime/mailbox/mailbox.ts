@@ -92,8 +92,10 @@ export class Mailbox implements ActorContext {
   backlogs: Backlogs | undefined;
   /** Settles when the last io adapter has closed. */
   closing: Promise<void> | undefined;
-  /** Made for the first stream that the actor's io feeds it. */
+  /** The streams that the actor's io is reading into it. */
   private feeds: Set<Feed> | undefined;
+  /** How many of their items wait. */
+  fedItems = 0;
   /** The input that the next pass begins with, so that all inputs get their turn. */
   nextInput = 0;
   closed = false;

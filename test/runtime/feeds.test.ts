@@ -18,6 +18,7 @@ const reading = async (way: string, rows: number, badRow = -1, given = {}) => {
 
 test.each([
   ['feed', 100_000, 256],
+  ['several', 5000, 256 + 7],
   ['large', 50, 4],
 ])(
   '%s: all %i rows are handled in order, with at most %i read ahead',
