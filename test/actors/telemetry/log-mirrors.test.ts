@@ -1,10 +1,11 @@
 /** Logs that the node sees only through a copy, which rsync replaces each time, or through a link. */
-import { renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { renameSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { config, type LogConfig } from '#actors/telemetry/config.ts';
 import { follow, logOf } from '#actors/telemetry/logs/following.ts';
+import { whileCopied } from '#actors/telemetry/logs/mirror.ts';
 import { logReading } from '#actors/telemetry/logs/reading.ts';
 import { pieceAfter, placeOf } from '#actors/telemetry/logs/rotation.ts';
 import { logFolder } from '#test/kit/traffic/judged-log.ts';
@@ -61,6 +62,16 @@ test.each<[string, Copies[]]>([
 test('a rotated file is awaited although the last copy of the log was empty', async () => {
   const seen = await mirrored({ '': '' }, { '': 'b\n' }, {}, { '.1': 'a\n' });
   expect(seen.filter((one) => one !== 'end')).toEqual(['a', 'b']);
+});
+
+test('a temporary file that rsync has left behind is not waited for', async () => {
+  const folder = logFolder();
+  const left = path.join(folder, '.eve.json.1.Ab12Cd');
+  writeFileSync(left, '');
+  utimesSync(left, 0, 0);
+  let polls = 0;
+  for await (const _ of whileCopied(path.join(folder, 'eve.json'), new AbortController().signal))
+    expect(++polls).toBeLessThanOrEqual(4);
 });
 
 test('a mirror without the rotated files is warned of', async () => {
