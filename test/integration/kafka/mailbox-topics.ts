@@ -71,7 +71,8 @@ onBroker('the topic of a mailbox', () => {
   /** Gives the store the first version of its schema, in which a mark is an offset and nothing else. */
   const withPlainMarks = (topic: string): void => {
     using store = new DatabaseSync(path.join(made.path, topic, 'letters.sqlite'));
-    store.exec('DROP TABLE IF EXISTS last_records; PRAGMA user_version = 1');
+    store.exec(`UPDATE letters SET layout = (SELECT text FROM layouts); DROP TABLE layouts;
+      ALTER TABLE letters DROP COLUMN layout_id; DROP TABLE last_records; PRAGMA user_version = 1`);
   };
   const anew = [expect.stringMatching(/was deleted and recreated: it is read from its beginning/)];
 
