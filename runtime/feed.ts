@@ -16,8 +16,7 @@ export type Feeding = {
 
 /**
  * Delivers a message for each item, reading only as fast as the actor handles them. Resolves to true when all are handled, and to
- * false if the signal aborts or this incarnation ends first. A port that a test has built
- * gets the messages through its `deliver`.
+ * false if the signal aborts or this incarnation ends first. A port that a test has built gets the messages through its `deliver`.
  */
 export const feed = async <Self extends Message, T, const Item extends Self>(
   port: IoPort<Self>,

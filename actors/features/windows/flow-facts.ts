@@ -104,12 +104,12 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const wentOn = isHalf || (isOneWay && begun && at(F.ack_flag_cnt) > 0);
   const isReset = at(F.rst_flag_cnt) > 0;
   const synAck = at(F.syn_flag_cnt) > 1;
-  // A health check resets the connection that it has just established.
   // A table counts the flags of every packet, so repeated SYNs and their resets must not pass for a handshake.
-  const isShaken =
+  const mayBeHandshake =
     isExported ||
     (backward > 0 && forward > 1 && at(F.rst_flag_cnt) === 1 && at(F.syn_flag_cnt) === 2);
-  const isMade = complete || (synAck && at(F.ack_flag_cnt) > 1 && isShaken);
+  // A health check resets the connection that it has just established.
+  const isMade = complete || (synAck && at(F.ack_flag_cnt) > 1 && mayBeHandshake);
   const refused = isTcp && isReset && backBytes === 0 && foreBytes === 0;
   // A reset, a SYN-ACK, and data for a connection that the receiver has forgotten are not probes.
   const isProbe =
