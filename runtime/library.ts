@@ -27,6 +27,7 @@ export type { ActorOptions, ChildOptions, GroupOptions } from './child-options.t
 export type { Inside } from './control/inside.ts';
 export type { Durable, KafkaOptions } from './durable/keeping.ts';
 export type { Crash, DeadLetter, DeadLetters, DeadReason, Notice, RuntimeEvent } from './events.ts';
+export { feed } from './feed.ts';
 export type { ActorNumbers, MetricsSnapshot } from './metrics/numbers.ts';
 export type { Snapshot } from './metrics/snapshot.ts';
 export type { PoolShape } from './pool-spec.ts';
@@ -63,4 +64,3 @@ export const startSystem = async (
   const importing = beingImported();
   return (await import('./standalone.ts')).startSystem(options, watch, importing);
 };
-export { feed } from './feed.ts';

@@ -16,9 +16,10 @@ export const layoutsIn = (store: Store): ((layout: string) => number | null) => 
     `INSERT INTO layouts (text) SELECT ? WHERE (SELECT count(*) FROM layouts) < ${LAYOUTS_MAX}`,
   );
   return (layout) => {
+    if (Buffer.byteLength(layout) > LAYOUT_BYTES_MAX) return null;
     const id = known.get(layout)?.id;
     if (id !== undefined) return id;
-    if (Buffer.byteLength(layout) <= LAYOUT_BYTES_MAX) add.run(layout);
+    add.run(layout);
     return known.get(layout)?.id ?? null;
   };
 };

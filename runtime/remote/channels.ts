@@ -85,9 +85,10 @@ class Channel {
     this.isMet = isMet;
     this.isCaller = isCaller;
     this.isFar = false;
-    if (!isMet) this.instances.forget();
-    if (!isMet) this.lose();
-    else if (this.begins) this.begin();
+    if (!isMet) {
+      this.instances.forget();
+      this.lose();
+    } else if (this.begins) this.begin();
   }
 
   /** The node that dialled the libp2p connection dials this one too, because that direction is known to work. */
