@@ -1,6 +1,7 @@
 /** The entry point that the launcher starts. It runs one command and exits with that command's code. */
 import { inSources } from './bundle/stacks.ts';
 import { keepCompiled } from './cli/compiled.ts';
+import { standardOutput } from './cli/standard-output.ts';
 import { avoidExitDeadlock } from './exit-deadlock.ts';
 import { findOwnModules } from './own-modules.ts';
 
@@ -14,8 +15,9 @@ if (launched && process.channel !== undefined) {
   process.channel?.unref();
 }
 
+const out = standardOutput();
 // EPIPE means that the reader has closed the pipe, as in `node runtime tree | head`. That is not a failure.
-process.stdout.on('error', (fault: NodeJS.ErrnoException) => {
+out.on('error', (fault: NodeJS.ErrnoException) => {
   if (fault.code === 'EPIPE') process.exit(0);
   process.stderr.write(`error: standard output cannot be written (${fault.code})\n`);
   process.exit(1);
@@ -31,4 +33,4 @@ keepCompiled(process.env);
 findOwnModules();
 // The compile cache and the resolver apply only to modules loaded from here on.
 const { main } = await import('./cli/dispatch.ts');
-process.exit(await main(process.argv.slice(2), { out: process.stdout, err: process.stderr }));
+process.exit(await main(process.argv.slice(2), { out, err: process.stderr }));

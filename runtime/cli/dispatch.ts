@@ -154,7 +154,9 @@ export const main = async (
   streams: Streams,
   options: MainOptions = {},
 ): Promise<number> => {
-  const code = await dispatch(argv, streams, options);
+  const own = await dispatch(argv, streams, options);
+  // The command's last writes may have failed without being reported yet.
+  const code = await despiteOutput(streams, async () => own);
   const over = new AbortController();
   const output = Promise.all([streams.out, streams.err].map(delivered)).then(() => over.abort());
   await (SERVICES.includes(argv[0] ?? '') ? pause(SERVICE_OUTPUT_MS, over.signal) : output);

@@ -76,6 +76,7 @@ export const openFilesWarning = (): string | undefined => {
   return `this process may open only ${limit} files, and a node can need several hundred: ${MORE_FILES}`;
 };
 
+const MORE_THREADS = "raise ulimit -u, systemd's TasksMax or the container's limit of pids";
 const CODE = /\bE[A-Z]{4,}\b|address already in use/;
 const ADDRESS = /\/ip4\/[\d.]+\/tcp\/\d+|(?:\d+\.){3}\d+:\d+|\[[\da-f:]+\]:\d+|:::\d+/i;
 
@@ -92,6 +93,8 @@ export const inWords = (error: string): string => {
   }
   if (/EACCES|EPERM/.test(said)) return `permission denied (${said})`;
   if (/EMFILE/.test(said)) return `too many files are open: ${MORE_FILES} (${said})`;
+  // Node's whole message for a worker that gets no thread is this code.
+  if (/(^|: )EAGAIN$/.test(said)) return `a thread cannot be started: ${MORE_THREADS} (${said})`;
   if (/ENOSPC/.test(said)) return `the disk is full (${said})`;
   return said;
 };

@@ -90,9 +90,7 @@ export const liveDisplay = (
       if (!isOpen) return;
       isOpen = false;
       view.unsubscribe();
-      screen.showCursor();
       await drawLast();
-      screen.showCursor();
     },
   };
 };

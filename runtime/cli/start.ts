@@ -33,6 +33,7 @@ import {
   sessionEnd,
   show,
 } from './session.ts';
+import { unblockTerminal } from './standard-output.ts';
 import { onStopSignals, pendingSignalsHeard } from './stop-signals.ts';
 import { SUMMARIES } from './summaries.ts';
 import { printProblems } from './terminal.ts';
@@ -158,6 +159,7 @@ type Ended = {
 const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> => {
   const { topology, actorsRoot, forMs } = wanted;
   let launched: Launched | undefined;
+  unblockTerminal();
   const display = displayFor(wanted, io, () => launched);
   const signals = new ReplaySubject<string>(1);
   const force = (): void => {

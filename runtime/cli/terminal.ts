@@ -42,7 +42,8 @@ export const despiteOutput = async (
   for (const stream of [streams.err, streams.out]) {
     if (!(stream instanceof Writable)) continue;
     stream.removeAllListeners('error').on('error', ({ code }: NodeJS.ErrnoException) => {
-      if (stream === streams.out && code !== 'EPIPE') lost ??= code;
+      const hasLeft = code === 'EPIPE' || (code === 'EIO' && 'isTTY' in stream);
+      if (stream === streams.out && !hasLeft) lost ??= code;
     });
   }
   const code = await run();

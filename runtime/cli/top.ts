@@ -94,7 +94,6 @@ const interactive = async (
   } finally {
     deafen();
     output.off('resize', draw);
-    screen.showCursor();
   }
   return EXIT.ok;
 };

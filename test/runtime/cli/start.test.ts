@@ -248,6 +248,29 @@ test.skipIf(!hasScript)('a node whose terminal hangs up still drains (needs scri
   expect(existsSync(path.join(dataDir, 'node.lock'))).toBe(false);
 });
 
+test.skipIf(!hasScript).each(['xterm', 'dumb'])(
+  'a node whose %s terminal is paused with Ctrl-S answers and stops (needs script)',
+  async (term) => {
+    const { args, dataDir } = start('tick.yaml');
+    const line = `echo ready; read go; TERM=${term} exec node runtime ${args.join(' ')}`;
+    const run = launch('script', ['-qec', line, '/dev/null'], { input: true });
+    await run.saw(/ready/);
+    run.type('\u0013\n');
+    await expect.poll(async () => (await commandLine('tree', '--data', dataDir)).code).toBe(0);
+    const { pid } = JSON.parse(readFileSync(path.join(dataDir, 'node.lock'), 'utf8'));
+    process.kill(pid, 'SIGTERM');
+    expect(await run.done).toMatchObject({ code: 0, stdout: expect.not.stringContaining('tick') });
+  },
+);
+
+test.each([
+  ['ENOSPC', 'exec node runtime version > /dev/full'],
+  ['EFBIG', 'ulimit -f 1; exec node runtime help start > "$0"'],
+])('a command fails if all or a part of its output is lost (%s)', async (cause, line) => {
+  const { code, stderr } = await launch('sh', ['-c', line, path.join(made.path, 'cut')]).done;
+  expect([code, stderr]).toEqual([1, `error: standard output cannot be written (${cause})\n`]);
+});
+
 test('commands of an actor are found by name and take -o json', async () => {
   const written: string[] = [];
   const out = { write: (text: string) => written.push(text) };
@@ -297,6 +320,7 @@ test('codes of the operating system are put into words', () => {
   expect(inWords(nested)).not.toContain('\n');
   expect(inWords('ENOSPC: no space left on device, write')).toContain('the disk is full');
   expect(inWords('listen EMFILE: too many open files')).toContain('ulimit -n');
+  expect(inWords('EAGAIN')).toContain('ulimit -u');
   expect(inWords('anything')).toBe('anything');
 });
 

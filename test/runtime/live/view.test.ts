@@ -87,7 +87,7 @@ test('no line is wider than the terminal, and text from traffic cannot steer it'
 });
 
 /** A line of the block must take one row however wide it is, while the text above it may wrap. */
-const unwrapped = (text: string): string => `\u001b[?7l${text}\u001b[?7h`;
+const unwrapped = (text: string): string => `\u001b[?7l${text}\u001b[?7h\u001b[?25h`;
 
 test('the screen draws in place, keeps what is written above and gives the cursor back', () => {
   const written: string[] = [];
@@ -98,9 +98,25 @@ test('the screen draws in place, keeps what is written above and gives the curso
   expect(written.at(-1)).toBe(`\u001b[?25l\r\u001b[2A\u001b[J${unwrapped('d\n')}`);
   screen.above('note');
   expect(written.at(-1)).toBe(`\u001b[?25l\r\u001b[1A\u001b[Jnote\n${unwrapped('d\n')}`);
-  screen.showCursor();
-  expect(written.at(-1)).toBe('\u001b[?25h');
   expect(screen.width()).toBe(80);
+});
+
+test('a paused terminal gets no frames, and only a bounded number of messages', () => {
+  const written: string[] = [];
+  const out = { write: (text: string) => written.push(text), writableLength: 1 };
+  const screen = openScreen(out);
+  screen.draw(['stale']);
+  screen.above('kept');
+  out.writableLength = 2 << 20;
+  screen.above('dropped');
+  out.writableLength = 0;
+  screen.draw(['a']);
+  screen.draw(['b']);
+  expect(written).toEqual([
+    expect.stringContaining('kept'),
+    expect.stringContaining('paused: 1'),
+    expect.not.stringContaining('paused'),
+  ]);
 });
 
 test('a snapshot that fails is left out; the next one comes', async () => {
