@@ -33,6 +33,8 @@ import { firstStack } from './whereabouts.ts';
 const NATIVE_WAIT_MS = 1000;
 const LOAD_DEADLINE_MS = 60_000;
 const LOOK_MS = 20;
+/** A longer gap between two looks means that the process was paused. */
+const GAP_MS_MAX = 1000;
 /** How long a thread may take to end outside a declared native call. It may be writing to a disk that hangs. */
 const GONE_MS = 60_000;
 /** How long a thread is profiled to find out where it is. This gives about a hundred samples. */
@@ -311,9 +313,12 @@ export const whileAlive = async <T>(
   what: string,
   deadlineMs = LOAD_DEADLINE_MS,
 ): Promise<T> => {
-  const [beganMs, waitedMs] = [performance.now(), thread.waitedMs()];
+  const waitedMs = thread.waitedMs();
+  let [lookedMs, lastedMs] = [performance.now(), 0];
   const isLate = (): boolean => {
-    const lastedMs = performance.now() - beganMs;
+    const nowMs = performance.now();
+    lastedMs += Math.min(nowMs - lookedMs, GAP_MS_MAX);
+    lookedMs = nowMs;
     return lastedMs > deadlineMs && lastedMs - (thread.waitedMs() - waitedMs) > deadlineMs;
   };
   let timer: NodeJS.Timeout | undefined;

@@ -19,6 +19,17 @@ test('a thread that has processors and does not answer in time is named', async 
   await told;
 });
 
+test('a pause of the whole process does not count', async () => {
+  const thread = { alive: () => true, cause: () => '', waitedMs: () => 0 };
+  const work = Promise.withResolvers();
+  const waiting = whileAlive(thread, work.promise, 'loading a', 60_000);
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 3_600_000);
+  await vi.advanceTimersByTimeAsync(100);
+  clock.mockRestore();
+  work.resolve('loaded');
+  expect(await waiting).toBe('loaded');
+});
+
 test('a thread that gets no processor is waited for, until it has had its time', async () => {
   let share = 0.9;
   let waitedMs = 500;
