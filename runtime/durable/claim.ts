@@ -26,7 +26,9 @@ const lockOf = (file: string): (() => void) | undefined => {
 export const claim = (file: string, options: StoreOptions): Claim => {
   const unlock = lockOf(file);
   if (unlock === undefined)
-    throw new Error(`another system has the mailbox ${file} open: give each its own dataDir`);
+    throw new Error(
+      `another system has the mailbox ${file} open: stop it first, or give each its own dataDir`,
+    );
   const descriptors: number[] = [];
   let store: Store | undefined;
   const close = (): void => {

@@ -1,6 +1,6 @@
 /**
  * A stored delivery: its sender, its sequence number, and its message in the layout of the release that sent it. A later release may
- * have other optional fields. An incompatible message is logged and stays stored.
+ * have other optional fields, or more words in a `oneOf`. An incompatible message is logged and stays stored.
  */
 import { type Declaration, type Declared, isDelivery } from '#native/lanes/fields.ts';
 import { encodeNested } from '#native/lanes/nested.ts';
@@ -48,7 +48,7 @@ export const openerOf = (declaration: Declaration) => {
     const ours = Object.hasOwn(declaration, kind) ? declaration[kind] : undefined;
     if (ours === undefined || !isDelivery(ours)) return err(`there is no delivery ${kind}`);
     const theirs = { [kind]: JSON.parse(layout) as Declared };
-    const fault = misfit(declaration, theirs);
+    const fault = misfit(declaration, theirs, 'stored');
     return fault === undefined ? ok(layoutsOf(theirs)[0]!) : err(fault);
   };
   const read = (letter: Letter): Result<Message, string> => {

@@ -16,7 +16,7 @@ import {
   isDelivery,
   isQuestion,
 } from '#native/lanes/fields.ts';
-import { decodeNested } from '#native/lanes/nested.ts';
+import { decodeNested, WORDS_MAX } from '#native/lanes/nested.ts';
 import { oncePer } from '#proto/once-per.ts';
 import { blob, struct } from '../actor.ts';
 import { contextAt, putContext, type Trace } from '../trace/context.ts';
@@ -229,12 +229,27 @@ export const jsonOf = (root: object): string => {
 const wayOf = (declared: Declared): string =>
   isQuestion(declared) ? 'a question' : isDelivery(declared) ? 'a delivery' : 'told';
 
-const fieldMisfit = (where: string, a: Field<unknown>, b: Field<unknown>): string | undefined => {
-  if (a.code === 'struct' && b.code === 'struct') return misfitOf(where, a.fields!, b.fields!);
+/** Whether the two releases send messages to each other, or ours only reads what theirs has stored. */
+type Use = 'exchanged' | 'stored';
+
+const fieldMisfit = (
+  where: string,
+  a: Field<unknown>,
+  b: Field<unknown>,
+  use: Use,
+): string | undefined => {
+  if (use === 'stored' && a.code === 'optional' && b.code !== 'optional')
+    return fieldMisfit(where, a.item!, b, use);
+  if (use === 'stored' && a.code === 'oneOf' && b.code === 'oneOf') {
+    const known = new Set(a.values!.slice(0, WORDS_MAX));
+    const isReadable = b.values!.slice(0, WORDS_MAX).every((word) => known.has(word));
+    return isReadable ? undefined : `${where} was stored with words that its oneOf lacks`;
+  }
+  if (a.code === 'struct' && b.code === 'struct') return misfitOf(where, a.fields!, b.fields!, use);
   // An address travels as a path, so the messages of the actor that it names may differ.
   if (a.code === 'address' && b.code === 'address' && a.of!.name === b.of!.name) return undefined;
   const isWrapped = a.code === 'list' || a.code === 'optional';
-  if (isWrapped && a.code === b.code) return fieldMisfit(where, a.item!, b.item!);
+  if (isWrapped && a.code === b.code) return fieldMisfit(where, a.item!, b.item!, use);
   return jsonOf(a) === jsonOf(b) ? undefined : `${where} differs`;
 };
 
@@ -242,11 +257,11 @@ const fieldMisfit = (where: string, a: Field<unknown>, b: Field<unknown>): strin
 const ownIn = <T>(all: { readonly [name: string]: T }, name: string): T | undefined =>
   Object.hasOwn(all, name) ? all[name] : undefined;
 
-const misfitOf = (where: string, ours: Fields, theirs: Fields): string | undefined => {
+const misfitOf = (where: string, ours: Fields, theirs: Fields, use: Use): string | undefined => {
   for (const name of new Set([...Object.keys(ours), ...Object.keys(theirs)])) {
     const [a, b] = [ownIn(ours, name), ownIn(theirs, name)];
     if (a !== undefined && b !== undefined) {
-      const found = fieldMisfit(`${where}.${name}`, a, b);
+      const found = fieldMisfit(`${where}.${name}`, a, b, use);
       if (found !== undefined) return found;
     } else if ((a ?? b)!.code !== 'optional') {
       return `${where}.${name} is known to one of them only, and not optional`;
@@ -264,7 +279,11 @@ const printed = oncePer((declaration: Declaration) => ({
 }));
 
 /** Describes the first incompatible message between two releases of an actor. Returns undefined if they are compatible. */
-export const misfit = (ours: Declaration, theirs: Declaration): string | undefined => {
+export const misfit = (
+  ours: Declaration,
+  theirs: Declaration,
+  use: Use = 'exchanged',
+): string | undefined => {
   for (const [kind, declared] of Object.entries(ours)) {
     const other = ownIn(theirs, kind);
     if (other === undefined) continue; // A message that the peer does not know is rejected when it is sent.
@@ -272,8 +291,8 @@ export const misfit = (ours: Declaration, theirs: Declaration): string | undefin
       return `${kind} is ${wayOf(declared)} and ${wayOf(other)}`;
     const answers = [declared, other].map((one) => (isQuestion(one) ? one.answer : {}));
     const found =
-      misfitOf(kind, fieldsOf(declared), fieldsOf(other)) ??
-      misfitOf(`${kind}.answer`, answers[0]!, answers[1]!);
+      misfitOf(kind, fieldsOf(declared), fieldsOf(other), use) ??
+      misfitOf(`${kind}.answer`, answers[0]!, answers[1]!, use);
     if (found !== undefined) return found;
   }
   return undefined;

@@ -49,6 +49,20 @@ test('a letter of another release is read where only optional fields differ, and
   });
 });
 
+test('a letter is read by a release that accepts all its possible values, and not the other way round', () => {
+  const before = of({ id: u32, ways: list(oneOf('in', 'out')) });
+  const message = { kind: 'order', id: 7, ways: ['out', 'in'] };
+  const read = (by: typeof before, written: typeof before) =>
+    openerOf(by)(sealed(written, message as never, from(1)));
+  for (const after of [
+    of({ id: u32, ways: list(oneOf('out', 'back', 'in')) }),
+    of({ id: optional(u32), ways: optional(list(oneOf('in', 'out'))) }),
+  ]) {
+    expect(read(after, before)).toEqual({ ok: true, value: message });
+    expect(read(before, after).ok).toBe(false);
+  }
+});
+
 test('a letter with an address is read although the messages of the addressed actor have changed', () => {
   const before = address('buyer', { note: { text: str } });
   const after = address('buyer', { note: { text: str, hint: optional(str) }, leave: {} });
