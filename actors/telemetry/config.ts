@@ -225,7 +225,7 @@ const kafka = z
     topic: z
       .string()
       .regex(/^[\w.-]{1,249}$/, 'letters, digits and ._-')
-      .describe('Topic whose records are flows, each a JSON object'),
+      .describe('Topic whose records are flows, each a JSON object or a protobuf of GoFlow2'),
     group: z
       .string()
       .regex(/^[\w.-]{1,249}$/, 'letters, digits and ._-')

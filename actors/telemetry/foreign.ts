@@ -16,6 +16,7 @@ const FOREIGN: readonly (readonly [string, string, string])[] = [
   ['Rar!', 'a RAR archive', UNPACK],
   ['\xd0\xcf\x11\xe0', 'a workbook', 'save the sheet as CSV'],
   ['PAR1', 'a Parquet file', 'convert it to CSV'],
+  ['\x0c\xa5', 'a flow file of nfdump', 'have the routers export to the source netflow'],
   ['snoop\0', 'a capture of snoop', CAPTURE],
   ['GMBU', 'a capture of Network Monitor', CAPTURE],
   ['XCP\0', 'a capture of NetXray', CAPTURE],

@@ -22,11 +22,22 @@ export type Conversations = {
   put(record: FlowRecord, exporter: Exporter): 'taken' | 'delayed' | 'late' | 'full' | 'repeated';
   /** Passes up to `countMax` due flows to `see`, and returns their number. Each record is valid until the next one is passed. */
   take(nowUs: number, countMax: number, see: (record: FlowRecord) => void): number;
+  /** Passes all flows to `see`, and accepts flows of any time afterwards. */
+  flush(see: (record: FlowRecord) => void): void;
   waiting(): number;
   /** How long flows currently wait after their last packet, in seconds. */
   waitS(): number;
   /** The number of flows that were merged with another exporter's record since the last call. */
   merges(): number;
+};
+
+/** Follows records through the table's slots, for a source that must know which of its records still wait. */
+export type SlotObserver = {
+  /** The record that is being put has become part of the flow in this slot, or repeats it. */
+  entered(slot: number): void;
+  merged(from: number, into: number): void;
+  /** The flow in this slot is the next to be passed on, among those of `second`. */
+  leaving(slot: number, second: number): void;
 };
 
 /** A record whose conversation is looked for. */
@@ -113,6 +124,7 @@ type Waiting = {
   /** Slots by the second with which they leave. */
   readonly bySecond: Map<number, number[]>;
   readonly presume: ReturnType<typeof flagPresumer>;
+  readonly observer: SlotObserver | undefined;
   count: number;
   merges: number;
   waitS: number;
@@ -134,7 +146,7 @@ const join = (all: Waiting, slot: number, record: FlowRecord): 'taken' | 'repeat
   const { flows } = all;
   const known = flows.record(slot);
   if (isRepeated(known, record) && countRepeat(flows, slot)) return 'repeated';
-  const both = together(known, record);
+  const both = together(known, record, flows.exporter(slot).jitterUs);
   if (both === undefined) return undefined;
   flows.replace(slot, both);
   const [before, second] = [flows.get(slot, W.second), secondOf(both)];
@@ -152,7 +164,7 @@ const copyOf = (record: FlowRecord): FlowRecord => ({
 });
 
 /** Merges the flow in `slot` into another exporter's record of it, which leaves at its own time. Returns false if there is none. */
-const handOver = ({ flows, newest }: Waiting, slot: number): boolean => {
+const handOver = ({ flows, newest, observer }: Waiting, slot: number): boolean => {
   const own = flows.record(slot);
   // Samples of two routers are different packets.
   if (own.sampling > 1) return false;
@@ -166,6 +178,7 @@ const handOver = ({ flows, newest }: Waiting, slot: number): boolean => {
   flows.set(other, W.merges, merges + 1);
   learnSight(exporter.sight, both);
   flows.replace(other, both);
+  observer?.merged(slot, other);
   return true;
 };
 
@@ -182,6 +195,7 @@ const leave = (all: Waiting, slot: number, see: (record: FlowRecord) => void): b
   const record = all.presume(flows.record(slot), sight);
   learnSight(sight, record);
   const isToldLate = all.waitS + flows.get(slot, W.second) - secondOf(record) >= LONG_DELAY_S;
+  all.observer?.leaving(slot, flows.get(slot, W.second));
   see(finished(isToldLate ? { ...record, isToldLate } : record, sight));
   return true;
 };
@@ -214,12 +228,16 @@ const take = (
 const MEETING_S = 6;
 
 /** A flow waits `waitS` seconds after its last packet, or longer if the exporters are slower. */
-export const conversations = (waitS: number, waitingMax: number): Conversations => {
+export const conversations = (
+  waitS: number,
+  waitingMax: number,
+  observer?: SlotObserver,
+): Conversations => {
   const flows = waitingFlows();
   const newest = newestOf(flows, waitingMax);
   const told = lateness(waitS);
   const all: Waiting = {
-    ...{ flows, newest, bySecond: new Map(), presume: flagPresumer() },
+    ...{ flows, newest, bySecond: new Map(), presume: flagPresumer(), observer },
     ...{ count: 0, merges: 0, waitS, next: 0, only: '' },
   };
   const put: Conversations['put'] = (record, exporter) => {
@@ -231,10 +249,14 @@ export const conversations = (waitS: number, waitingMax: number): Conversations 
     const hash = hashOf(record);
     const other = newest.find({ record, exporter, isOwn: true, hash });
     const fate = other === NONE ? undefined : join(all, other, record);
-    if (fate !== undefined) return fate;
+    if (fate !== undefined) {
+      observer?.entered(other);
+      return fate;
+    }
     if (all.count >= waitingMax) return 'full';
     all.count += 1;
     const slot = flows.add(record, exporter);
+    observer?.entered(slot);
     if (other !== NONE) newest.remove(other);
     newest.add(slot, hash);
     queue(all, slot, second + delayS);
@@ -251,6 +273,10 @@ export const conversations = (waitS: number, waitingMax: number): Conversations 
       const taken = take(all, Number.POSITIVE_INFINITY, countMax, see);
       if (taken < countMax) all.next = due;
       return taken;
+    },
+    flush: (see) => {
+      take(all, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, see);
+      all.next = 0;
     },
     waiting: () => all.count,
     waitS: () => all.waitS,

@@ -25,7 +25,12 @@ export type Sight = {
   flags?: 'all' | 'first' | 'none' | undefined;
 };
 
-export type Exporter = { readonly name: string; readonly sight: Sight };
+export type Exporter = {
+  readonly name: string;
+  readonly sight: Sight;
+  /** How far the times of two of its records may be shifted against each other. */
+  readonly jitterUs?: number;
+};
 
 /** An exporter with what its domains have in common. */
 type Device = Exporter & {

@@ -66,10 +66,16 @@ const summed = (one: FlowRecord, other: FlowRecord): FlowRecord => ({
 });
 
 /** Combines the two directions of a connection, or two samples of one direction. Returns undefined for separate flows. */
-export const together = (one: FlowRecord, other: FlowRecord): FlowRecord | undefined => {
+export const together = (
+  one: FlowRecord,
+  other: FlowRecord,
+  skewUs = 0,
+): FlowRecord | undefined => {
   if (other.isSample !== true) {
     const isHalves = one.backward === undefined && other.backward === undefined;
-    return isHalves && isFromLower(one) !== isFromLower(other) ? joined(one, other, 0) : undefined;
+    return isHalves && isFromLower(one) !== isFromLower(other)
+      ? joined(one, other, skewUs)
+      : undefined;
   }
   return other.lastUs - one.firstUs < SAMPLES_US ? summed(one, other) : undefined;
 };

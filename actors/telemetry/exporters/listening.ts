@@ -16,7 +16,7 @@ import { droppedAt } from './kernel-drops.ts';
 import { decoder } from './packets.ts';
 import type { FlowRecord } from './record.ts';
 import { recordWriter } from './rows.ts';
-import { tellsOneWay } from './sight.ts';
+import { FULL, waitWarning, warnOfOneWay } from './warnings.ts';
 
 /** The requested size of the socket's receive buffer. The kernel may cap it. */
 const KERNEL_BYTES = 4 << 20;
@@ -77,11 +77,7 @@ export const collectorOf = (
     say,
     flow: (record, { exporter, isOfUlogd }) => {
       const fate = waiting.put(record, exporter);
-      const { sight } = exporter;
-      if (!isOfUlogd && sight.isOneWayTold !== true && tellsOneWay(sight)) {
-        sight.isOneWayTold = true;
-        report.log('warn', ONE_WAY, { exporter: exporter.name });
-      }
+      if (!isOfUlogd) warnOfOneWay(exporter, report);
       if (fate === 'taken') return;
       report.emit(`exporter_flows_${fate}`, 1);
       if (fate === 'full' || fate === 'late') say(fate === 'full' ? FULL : LATE, exporter.name);
@@ -95,16 +91,9 @@ export const collectorOf = (
   return { inbox, waiting, report, now: steadyClock(now, LATE_MAX_S * 1e3) };
 };
 
-const ONE_WAY =
-  'an exporter reports many connections in one direction only, so fewer attacks are detected: let it meter all interfaces, ' +
-  'and if it does NAT, export the translated addresses (postNATDestinationIPv4Address)';
-const FULL = 'more flows are waiting than source.flowsMax allows: some are dropped';
 const LATE =
   'flows that were exported more than 15 minutes after their last packet are skipped: ' +
   "give the exporter shorter timeouts, and if it reads a capture, let it follow the capture's clock (softflowd -a)";
-const SLOW =
-  'exporters send flows late, so flows wait longer than source.waitS and attacks are detected later: ' +
-  'set their inactive timeout to 15 seconds';
 
 /** Keeps packets of the senders that the settings allow. */
 const receiving = (source: ExporterConfig, { inbox, report, now }: Collector) => {
@@ -179,9 +168,6 @@ const open = (source: ExporterConfig, collector: Collector) => {
   return { fault: () => fault, close };
 };
 
-/** A warning is logged each time the wait has grown by this factor. */
-const WAIT_GROWTH_TOLD = 1.25;
-
 /** Never ends. */
 export const exporterReading = (
   source: ExporterConfig,
@@ -197,15 +183,10 @@ export const exporterReading = (
     told += 1;
     rows.put(record, told);
   };
-  let longestS = source.waitS;
-  const tellWait = (): void => {
-    if (waiting.waitS() < longestS * WAIT_GROWTH_TOLD) return;
-    longestS = waiting.waitS();
-    report.log('warn', SLOW, { waitS: longestS });
-  };
+  const tellWait = waitWarning(source.waitS, report);
   const next = async (): Promise<Step> => {
     while (!closed.signal.aborted) {
-      tellWait();
+      tellWait(waiting.waitS());
       const fault = socket.fault();
       if (fault !== undefined) throw new Error(fault);
       // Undecoded packets may hold the other direction of flows that are due, so time advances only to the oldest such packet.

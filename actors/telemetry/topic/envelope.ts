@@ -2,10 +2,10 @@
 import { type Fields, objectIn } from '../logs/format.ts';
 
 /**
- * The fields that hold the line, as text or parsed: `message` (Filebeat, Logstash, Vector), `msg` (rsyslog) and `json` (Filebeat's
- * JSON parser). No other field is parsed, because an attacker may control its text, as with a user agent.
+ * The fields that hold the line, as text or parsed: `message` (Filebeat, Logstash, Vector), `msg` (rsyslog), `MESSAGE` (syslog-ng) and
+ * `json` (Filebeat's JSON parser). No other field is parsed, because an attacker may control its text, as with a user agent.
  */
-const LINE_FIELDS = ['json', 'message', 'msg'] as const;
+const LINE_FIELDS = ['json', 'message', 'msg', 'MESSAGE'] as const;
 
 const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
 

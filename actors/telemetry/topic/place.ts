@@ -4,6 +4,8 @@
  */
 import { z } from 'zod';
 
+export type Origin = { readonly partition: number; readonly offset: number };
+
 const offset = z.int().min(-1);
 
 const schema = z.strictObject({

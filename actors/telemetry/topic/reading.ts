@@ -10,32 +10,48 @@ import type { Bus } from '#runtime/bus/driver.ts';
 import { KafkaRefusal } from '#runtime/bus/kafka/faults.ts';
 import { OTHER_ROWS_MIN, onceAnHour } from '../account.ts';
 import type { TelemetryConfig, TopicConfig } from '../config.ts';
+import { recordWriter } from '../exporters/rows.ts';
 import { isTlsHandshake } from '../logs/format.ts';
 import { type Order, orderOf } from '../logs/order.ts';
 import { addTlsHandshakes, awaitConnection, type TlsHandshakes } from '../logs/tls.ts';
 import type { TableMark } from '../position.ts';
 import { steadyClock } from '../steady-clock.ts';
 import type { Reading, Reporter, Step } from '../step.ts';
+import type { RouterFlow } from './goflow.ts';
+import { type Paired, type Pairing, pairingOf } from './pairing.ts';
 import {
   isDone,
+  type Origin,
   parseTopicPlace,
   startsOf,
   type TopicPlace,
   topicPlaceOf,
   withEarlier,
 } from './place.ts';
-import { recordReader, type TopicRow } from './records.ts';
+import { recordReader, setOrigin, type TopicRow } from './records.ts';
 
-type Placed = TopicRow & { readonly partition: number; readonly offset: number };
+/** A flow with the records that it was made of. */
+type Placed = TopicRow & { readonly origins: readonly Origin[] };
+
+/** A record with the time by which partitions are merged. */
+type Queued = {
+  readonly told: TopicRow | RouterFlow;
+  readonly atUs: number;
+  readonly origin: Origin;
+};
 
 type Work = {
   readonly source: TopicConfig;
   readonly settings: TelemetryConfig;
   readonly report: Reporter;
   readonly order: Order<Placed>;
+  /** Created for the first flow of a router. */
+  pairing?: Pairing;
+  /** Paired flows are in time order already. They wait in `order` only if the topic has other flows too, and otherwise here. */
+  readonly paired: Placed[];
   readonly handshakes: TlsHandshakes;
   /** For each partition, the flows that wait for earlier flows from other partitions. */
-  readonly queues: Placed[][];
+  readonly queues: Queued[][];
   /** The end offsets of the partitions, as the brokers last reported them. */
   ends: readonly number[];
   /** For each partition, the offsets that have been read but not analysed. */
@@ -61,7 +77,7 @@ const RECORDS_MAX = 100_000;
 
 const LATE = 'a flow arrived too long after its last packet: raise source.waitS';
 
-const leaveOut = (work: Work, why: string, partition: number, offset: number): void => {
+const leaveOut = (work: Work, why: string, { partition, offset }: Origin): void => {
   const { report, isNews, source, open } = work;
   open[partition]?.delete(offset);
   report.emit('rows_malformed', 1);
@@ -71,7 +87,7 @@ const leaveOut = (work: Work, why: string, partition: number, offset: number): v
 };
 
 const NO_FLOWS =
-  "so far the topic has no flows: have its producers write Zeek's conn.log, or Suricata's events of type flow";
+  "so far the topic has no flows: have its producers write Zeek's conn.log, or Suricata's events of type flow, or have switches sample Ethernet frames for GoFlow2";
 
 const tellLack = (work: Work): void => {
   const { others = 0, report, source } = work;
@@ -84,19 +100,52 @@ const tellLack = (work: Work): void => {
 const isAtEnd = ({ next, ends }: Work, partition: number): boolean =>
   partition >= next.length || next[partition]! >= (ends[partition] ?? Infinity);
 
+const putInOrder = (work: Work, row: Placed): void => {
+  if (work.order.put(row) === 'taken') return;
+  for (const origin of row.origins) leaveOut(work, LATE, origin);
+};
+
+const pairedInto = (work: Work): Paired => {
+  const writer = recordWriter(1);
+  return (record, origins, second) => {
+    writer.put(record, 0);
+    const { count, vectors, columns } = writer.take();
+    // Like a logged flow, it may be moved to a later minute, and being late is no sign of a clock that was set back.
+    const row = {
+      count,
+      vectors,
+      columns,
+      origins,
+      lastUs: second * 1e6,
+      isLogged: true,
+      isUnclosed: true,
+    };
+    setOrigin(row, origins[0]!);
+    if (work.order.newestUs() === 0) work.paired.push(row);
+    else putInOrder(work, row);
+  };
+};
+
+const passOn = (work: Work, { told, origin }: Queued): void => {
+  if (!('router' in told)) return putInOrder(work, { ...told, origins: [origin] });
+  work.pairing ??= pairingOf(work.source.flowsMax, work.report, pairedInto(work));
+  const why = work.pairing.put(told, origin);
+  if (why !== undefined) leaveOut(work, why, origin);
+};
+
 /** Merges the queues by time, and stops if a partition may still have earlier flows. `isAll` overrides that when too many wait. */
 const merge = (work: Work, isAll: boolean): void => {
-  const { queues, order } = work;
+  const { queues } = work;
   for (;;) {
-    let first: Placed | undefined;
+    let first: Queued | undefined;
     for (const [partition, queue] of queues.entries()) {
       const [head] = queue;
       if (head === undefined && !isAtEnd(work, partition) && !isAll) return;
-      if (head !== undefined && !(first !== undefined && first.lastUs <= head.lastUs)) first = head;
+      if (head !== undefined && !(first !== undefined && first.atUs <= head.atUs)) first = head;
     }
     if (first === undefined) return;
-    queues[first.partition]!.shift();
-    if (order.put(first) === 'late') leaveOut(work, LATE, first.partition, first.offset);
+    queues[first.origin.partition]!.shift();
+    passOn(work, first);
   }
 };
 
@@ -122,7 +171,6 @@ const paced = (work: Work, page: Fetched): Fetched => {
 /** Returns the number of flows in the page. */
 const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched): number => {
   const { queues, open, from, anew, source, report } = work;
-  const decoder = new TextDecoder();
   const starts = startsOf(from);
   for (const partition of page.positions.keys()) {
     queues[partition] ??= [];
@@ -133,17 +181,18 @@ const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched):
     if (offset < (starts[partition] ?? -1)) anew.add(partition);
     if (!anew.has(partition) && isDone(from, partition, offset)) continue;
     count += 1;
-    const told = read({ text: decoder.decode(value), toldMs: timestampMs, partition, offset });
+    const told = read({ value, toldMs: timestampMs, partition, offset });
     if (told === 'other') other += 1;
     else if (isTlsHandshake(told)) {
       other += 1;
       awaitConnection(work.handshakes, told, source.flowsMax);
-    } else if ('fault' in told) leaveOut(work, told.fault, partition, offset);
+    } else if ('fault' in told) leaveOut(work, told.fault, { partition, offset });
     else {
       work.others = undefined;
       flows += 1;
       open[partition]!.add(offset);
-      queues[partition]!.push({ ...told, partition, offset });
+      const atUs = 'router' in told ? told.receivedUs : told.lastUs;
+      queues[partition]!.push({ told, atUs, origin: { partition, offset } });
     }
   }
   work.next = page.positions;
@@ -186,7 +235,7 @@ async function* steps(
   now: () => number,
   signal: AbortSignal,
 ): AsyncGenerator<Step, void, void> {
-  const { source, settings, order, out } = work;
+  const { source, settings, order, paired, out } = work;
   const read = recordReader(source.dates);
   const { topic, group } = source;
   const driver = await connect();
@@ -195,7 +244,10 @@ async function* steps(
   let quietMs = 0;
   let positions = startsOf(work.from);
   while (!signal.aborted) {
-    const rows = order.take(settings.batchMax, quietMs * 1e3);
+    work.pairing?.idle(quietMs);
+    const { batchMax } = settings;
+    const rows =
+      paired.length > 0 ? paired.splice(0, batchMax) : order.take(batchMax, quietMs * 1e3);
     if (rows.length > 0) {
       out.push(rows);
       yield stepOf(work, rows);
@@ -233,6 +285,7 @@ export const topicReading = (
     ...{ source, settings, report, from, next: from.next, rows: mark.rows, others: 0 },
     ...{ queues: [], ends: [], open: [], out: [], isNews: onceAnHour(now), anew: new Set() },
     order: orderOf(source.waitS, source.flowsMax),
+    paired: [],
     handshakes: newLru(),
     wasPutBack: false,
   };
@@ -256,8 +309,8 @@ export const topicReading = (
     },
     stream: {
       judged: () => {
-        for (const { partition, offset } of work.out.shift() ?? []) {
-          work.open[partition]!.delete(offset);
+        for (const { origins } of work.out.shift() ?? []) {
+          for (const { partition, offset } of origins) work.open[partition]!.delete(offset);
         }
       },
       mark: () => {

@@ -1,6 +1,6 @@
 /**
- * Converts the records of a topic to flows. A record is a JSON object with the columns of CICFlowMeter, or a line of Zeek or Suricata,
- * possibly in a log shipper's envelope. Its format is recognised by its fields.
+ * Converts the records of a topic to flows. A record is a JSON object with the columns of CICFlowMeter, a line of Zeek or Suricata, or a
+ * flow of GoFlow2, possibly in a log shipper's envelope. Its format is recognised by its fields. GoFlow2 may also write protobufs.
  */
 
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
@@ -26,28 +26,35 @@ import {
 import { isUnclosed, type Timed } from '../logs/order.ts';
 import { zeekLineOf } from '../logs/zeek.ts';
 import { contentOf } from './envelope.ts';
+import { isOfGoflow, type RouterFlow, routerFlowOf } from './goflow.ts';
+import { flowMessageIn } from './goflow-protobuf.ts';
+import type { Origin } from './place.ts';
 
-export type TopicRecord = {
-  readonly text: string;
+export type TopicRecord = Origin & {
+  readonly value: Uint8Array;
   /** When the record was written, in ms. This is used for flows without their own timestamp. */
   readonly toldMs: number;
-  readonly partition: number;
-  readonly offset: number;
 };
 
 /** One flow. */
 export type TopicRow = RowBatch & Timed;
 
-type Read = TopicRow | TlsHandshake | 'other' | { readonly fault: string };
+type Read = TopicRow | RouterFlow | TlsHandshake | 'other' | { readonly fault: string };
 
 /** Producers omit unknown fields, so the keys vary between records. This many different key lists are cached. */
 const HEADERS_MAX = 64;
 
-const put = (row: RowBatch, { partition, offset, toldMs }: TopicRecord): TopicRow => {
+/** Writes the two fields by which `explain` identifies the record. Returns a view of the row's columns. */
+export const setOrigin = (row: RowBatch, { partition, offset }: Origin): DataView => {
   const view = new DataView(row.columns.buffer, row.columns.byteOffset, row.columns.byteLength);
-  // `explain` identifies the record by these two fields.
   FLOW.set.fileIndex(view, 0, partition);
   FLOW.set.originNumber(view, 0, offset);
+  return view;
+};
+
+const put = (row: RowBatch, record: TopicRecord): TopicRow => {
+  const view = setOrigin(row, record);
+  const { toldMs } = record;
   if ((FLOW.get.marks(view, 0) & FLOW_MARK.timeUnknown) !== 0) {
     FLOW.set.firstUs(view, 0, toldMs * 1e3);
     FLOW.set.lastUs(view, 0, toldMs * 1e3);
@@ -94,12 +101,13 @@ const isOfZeek = (fields: Fields): boolean =>
 
 const foreign = (fields: Fields): { readonly fault: string } => ({
   fault:
-    'it is no line of Zeek or Suricata, and no flow of CICFlowMeter: ' +
+    'it is no line of Zeek or Suricata, and no flow of CICFlowMeter or GoFlow2: ' +
     `its fields begin with ${quoted(Object.keys(fields).join(', '))}`,
 });
 
 export const recordReader = (dates: DateOrder | undefined): ((record: TopicRecord) => Read) => {
   const table = tableReader(dates);
+  const decoder = new TextDecoder();
   const logged = (told: Told, record: TopicRecord): Read =>
     isFlow(told)
       ? { ...put(rowsOf([told], 1), record), isLogged: true, isUnclosed: isUnclosed(told) }
@@ -108,16 +116,19 @@ export const recordReader = (dates: DateOrder | undefined): ((record: TopicRecor
   const read = (fields: Fields, record: TopicRecord): Read | undefined => {
     if (isEvent(fields)) return logged(eveEventOf(fields), record);
     if (isOfZeek(fields)) return logged(zeekLineOf(fields), record);
+    if (isOfGoflow(fields)) return routerFlowOf(fields);
     const row = table(fields);
     return row === undefined || 'fault' in row ? row : put(row, record);
   };
   return (record) => {
-    const { text } = record;
+    const message = flowMessageIn(record.value);
+    if (message !== undefined) return routerFlowOf(message);
+    const text = decoder.decode(record.value);
     // A tombstone, which deletes a key, has no value.
     if (text.trim() === '') return 'other';
     if (text.length > LINE_BYTES_MAX) return { fault: 'it is longer than 64 KiB' };
     const fields = objectIn(text);
-    if (fields === undefined) return { fault: 'it is no JSON object' };
+    if (fields === undefined) return { fault: 'it is no JSON object, and no protobuf of GoFlow2' };
     const bare = read(fields, record);
     if (bare !== undefined) return bare;
     const content = contentOf(fields);

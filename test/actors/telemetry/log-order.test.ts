@@ -114,7 +114,7 @@ test.each([
         ...{ ts: T + second, orig_pkts: 1, orig_ip_bytes: 60, resp_pkts: 1, resp_ip_bytes: 60 },
         ...fields,
       });
-      order.put(read({ text, toldMs: 0, partition: 0, offset: 0 }) as TopicRow);
+      order.put(read({ value: Buffer.from(text), toldMs: 0, partition: 0, offset: 0 }) as TopicRow);
       order.take(1_000);
     }
     expect(order.newestUs() / 1e6 - T).toBe(isSetBack ? 499 : 1_000);

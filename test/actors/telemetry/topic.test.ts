@@ -12,8 +12,8 @@ import { KafkaRefusal } from '#runtime/bus/kafka/faults.ts';
 import { flowRecord, T, zeekRecord } from '#test/kit/kafka/topic-records.ts';
 
 const recordOf = (value: unknown, offset = 7) => ({
-  ...{ text: typeof value === 'string' ? value : JSON.stringify(value), toldMs: T * 1e3 },
-  ...{ partition: 2, offset },
+  value: Buffer.from(typeof value === 'string' ? value : JSON.stringify(value)),
+  ...{ toldMs: T * 1e3, partition: 2, offset },
 });
 const read = (value: unknown) => recordReader(undefined)(recordOf(value));
 
@@ -51,6 +51,7 @@ describe('a record of a topic', () => {
         { ...beat, ...line },
         { timestamp: beat['@timestamp'], source_type: 'file', message: line },
         { msg: ` ${text}`, rawmsg: text, programname: 'suricata', uuid: null },
+        { PRIORITY: 'notice', MESSAGE: text, HOST: 'gw' },
       ];
       expect(read(line)).toHaveProperty('columns');
       for (const envelope of envelopes) expect(read(envelope)).toEqual(read(line));
@@ -98,7 +99,7 @@ describe('a record of a topic', () => {
     const { tot_fwd_pkts: _, ...lacking } = flowRecord(1);
     expect(read(lacking)).toEqual({ fault: expect.stringContaining('tot_fwd_pkts') });
     expect(read(flowRecord(1, { dst_port: 'https' }))).toEqual({ fault: 'dst_port is "https"' });
-    expect(read('{"ts":1')).toEqual({ fault: 'it is no JSON object' });
+    expect(read('{"ts":1')).toEqual({ fault: 'it is no JSON object, and no protobuf of GoFlow2' });
     expect(read('')).toBe('other');
   });
 
@@ -373,7 +374,7 @@ test('no field that is an object or a deep list ends the reader', () => {
     for (const name of Object.keys(record)) {
       for (const value of ['{"toString":1}', deep]) {
         const text = JSON.stringify({ ...record, [name]: 'here' }).replace('"here"', value);
-        expect(() => reader({ text, toldMs: 1, partition: 0, offset: 0 })).not.toThrow();
+        expect(() => reader(recordOf(text))).not.toThrow();
       }
     }
   }

@@ -21,3 +21,16 @@ export const zeekRecord = (at: number) => ({
   ...{ 'id.resp_p': 443, proto: 'tcp', history: 'ShADadFf', orig_bytes: 500, resp_bytes: 900 },
   ...{ orig_pkts: 8, orig_ip_bytes: 900, resp_pkts: 9, resp_ip_bytes: 1_300 },
 });
+
+/** A DNS query as GoFlow2 2.2.7 writes it in JSON, without the fields that are not read. It is received 15 seconds after its end. */
+export const goflowRecord = (second: number, over: object = {}) => ({
+  ...{
+    type: 'IPFIX',
+    time_received_ns: (T + second + 15) * 1e9,
+    sampling_rate: 0,
+    sampler_address: '192.0.2.1',
+  },
+  ...{ time_flow_start_ns: (T + second - 0.5) * 1e9, time_flow_end_ns: (T + second) * 1e9 },
+  ...{ bytes: 70, packets: 1, src_addr: '10.0.0.7', dst_addr: '10.0.0.53', proto: 'UDP' },
+  ...{ src_port: 40_000, dst_port: 53, tcp_flags: 0, icmp_type: 0, icmp_code: 0, ...over },
+});

@@ -1,0 +1,115 @@
+/**
+ * Joins the two directions of the flows that a collector has written to a topic. The clock is the collector's time of receipt, so a
+ * backlog is paired like live traffic. Each flow keeps the offsets of all its records, so that a restart rereads all of them or none.
+ */
+import { newLru, peek, touch } from '#proto/lru.ts';
+import { conversations, type SlotObserver } from '../exporters/conversations.ts';
+import type { Exporter } from '../exporters/domain.ts';
+import type { FlowRecord } from '../exporters/record.ts';
+import { FULL, waitWarning, warnOfOneWay } from '../exporters/warnings.ts';
+import { quoted } from '../logs/format.ts';
+import type { Reporter } from '../step.ts';
+import type { RouterFlow } from './goflow.ts';
+import type { Origin } from './place.ts';
+
+/** Covers a router's inactive timeout of 15 seconds, and the five for which GoFlow2 gathers the records of each broker. */
+const WAIT_S = 25;
+const ROUTERS_MAX = 4_096;
+/** The average number of records that a waiting flow may have. Samples of one flow are summed, so it has no limit by itself. */
+const RECORDS_PER_FLOW_MAX = 8;
+/** The collector's clock was set back if all records are behind while their times advance over this many seconds. */
+const BACK_TICKS = 30;
+
+export type Pairing = {
+  /** Returns the reason if the record is left out. */
+  put(flow: RouterFlow, origin: Origin): string | undefined;
+  /** Lets time pass while no flow has arrived for `quietMs`. */
+  idle(quietMs: number): void;
+};
+
+/** Takes a finished flow, whose record is valid only during the call. `second` is its place in the time order. */
+export type Paired = (record: FlowRecord, origins: readonly Origin[], second: number) => void;
+
+/** Keeps the origins of the waiting flows by their slots. */
+const originsBySlot = (paired: Paired) => {
+  const bySlot: Origin[][] = [];
+  let count = 0;
+  let entering: Origin;
+  let leaving = { origins: [] as Origin[], second: 0 };
+  const observer: SlotObserver = {
+    entered: (slot) => {
+      bySlot[slot] ??= [];
+      bySlot[slot].push(entering);
+      count += 1;
+    },
+    merged: (from, into) => {
+      bySlot[into] = bySlot[into]!.concat(bySlot[from]!.splice(0));
+    },
+    leaving: (slot, second) => {
+      leaving = { origins: bySlot[slot]!.splice(0), second };
+      count -= leaving.origins.length;
+    },
+  };
+  return {
+    observer,
+    count: (): number => count,
+    expect: (origin: Origin): void => {
+      entering = origin;
+    },
+    see: (record: FlowRecord): void => paired(record, leaving.origins, leaving.second),
+  };
+};
+
+const exportersByName = (): ((flow: RouterFlow) => Exporter) => {
+  const known = newLru<string, Exporter>();
+  return ({ router, jitterUs }) => {
+    const before = peek(known, router) ?? { name: router, sight: { both: 0, one: 0 } };
+    const exporter = before.jitterUs === jitterUs ? before : { ...before, jitterUs };
+    touch(known, router, exporter, ROUTERS_MAX);
+    return exporter;
+  };
+};
+
+export const pairingOf = (flowsMax: number, report: Reporter, paired: Paired): Pairing => {
+  const { observer, count, expect, see } = originsBySlot(paired);
+  const waiting = conversations(WAIT_S, flowsMax, observer);
+  const exporterOf = exportersByName();
+  const tellWait = waitWarning(WAIT_S, report);
+  /** The newest time of receipt, and the clock, which runs on from there while the topic is quiet. */
+  let [newestS, clockS] = [0, 0];
+  const behind = new Set<number>();
+  const advance = (second: number): void => {
+    clockS = second;
+    waiting.take(second * 1e6, Number.POSITIVE_INFINITY, see);
+    tellWait(waiting.waitS());
+    const merges = waiting.merges();
+    if (merges > 0) report.emit('exporter_flows_merged', merges);
+  };
+  const receive = (second: number): void => {
+    if (second < newestS - WAIT_S) behind.add(second);
+    else if (behind.size > 0) behind.clear();
+    if (behind.size >= BACK_TICKS) {
+      waiting.flush(see);
+      [newestS, clockS] = [0, 0];
+    }
+    newestS = Math.max(newestS, second);
+    if (second > clockS) advance(second);
+  };
+  return {
+    put: (flow, origin) => {
+      receive(Math.floor(flow.receivedUs / 1e6));
+      const exporter = exporterOf(flow);
+      expect(origin);
+      const isFull = count() >= RECORDS_PER_FLOW_MAX * flowsMax;
+      const fate = isFull ? 'full' : waiting.put(flow.record, exporter);
+      warnOfOneWay(exporter, report);
+      if (fate !== 'taken') report.emit(`exporter_flows_${fate}`, 1);
+      if (fate !== 'late') return fate === 'full' ? FULL : undefined;
+      return `a flow arrived more than 15 minutes after its end: check the clock and the timeouts of ${quoted(flow.router)}`;
+    },
+    idle: (quietMs) => {
+      // The clock stops with the last flow. Otherwise all that a collector has buffered during an outage would be late.
+      while (waiting.waiting() > 0 && clockS + 1 <= newestS + quietMs / 1e3) advance(clockS + 1);
+    },
+  };
+};
