@@ -5,6 +5,7 @@
  * never delays the exit of the process.
  */
 import { type ChildProcess, fork } from 'node:child_process';
+import type { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 
 const MAIN = fileURLToPath(new URL('./spawner-process.ts', import.meta.url));
@@ -89,10 +90,12 @@ const begin = (): Hand => {
     serialization: 'advanced',
     // The flags of this process are not inherited, because they may enable a profiler or debugger.
     execArgv: ['--no-warnings', '--max-semi-space-size=1'],
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    // Inheriting a terminal would make it blocking for this process too, so Ctrl-S would stop the main thread.
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     // A terminal sends Ctrl-C to the whole process group, which would end a program, or the helper before it can ignore signals.
     detached: true,
   });
+  (child.stderr as Socket | undefined)?.on('data', (text) => process.stderr.write(text)).unref();
   const begun: Hand = { child, open: new Map() };
   let hasStarted = false;
   child.on('message', (message) => {

@@ -19,14 +19,12 @@ export const standardOutput = (): Writable => {
 
 type TtyHandle = { readonly fd: number; setBlocking(isBlocking: boolean): void };
 
-/**
- * Keeps Ctrl-S or a stalled SSH connection from blocking the main thread, which restarts actors and handles signals. Node has no
- * public way to do this.
- */
-export const unblockTerminal = (): void => {
+/** Sets whether writes wait for a terminal that takes no output. Node has no public way to do this. */
+export const setTerminalBlocking = (isBlocking: boolean): void => {
   for (const stream of [process.stdout, process.stderr]) {
     const handle = (stream as { readonly _handle?: TtyHandle })._handle;
     // If libuv was not allowed to reopen the terminal, the descriptor is shared with the shell, and its mode must not change.
-    if (stream.isTTY && handle !== undefined && handle.fd !== stream.fd) handle.setBlocking(false);
+    if (stream.isTTY && handle !== undefined && handle.fd !== stream.fd)
+      handle.setBlocking(isBlocking);
   }
 };

@@ -1,6 +1,6 @@
 /** `start <topology>`: runs a node until it is told to stop, its time is over or its source has ended. */
 import { fileURLToPath } from 'node:url';
-import { filter, ReplaySubject, Subject } from 'rxjs';
+import { filter, firstValueFrom, ReplaySubject, Subject } from 'rxjs';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { LogFields } from '#runtime/actor.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
@@ -33,10 +33,10 @@ import {
   sessionEnd,
   show,
 } from './session.ts';
-import { unblockTerminal } from './standard-output.ts';
+import { setTerminalBlocking } from './standard-output.ts';
 import { onStopSignals, pendingSignalsHeard } from './stop-signals.ts';
 import { SUMMARIES } from './summaries.ts';
-import { printProblems } from './terminal.ts';
+import { delivered, printProblems } from './terminal.ts';
 import { keepTrimming, letThreadsCollect } from './trimming.ts';
 import { viewHeader } from './view-header.ts';
 
@@ -110,6 +110,26 @@ const displayFor = (wanted: Wanted, io: CliIo, launched: () => Launched | undefi
   );
 };
 
+/**
+ * Keeps Ctrl-S or a stalled SSH connection from blocking the main thread, which restarts actors and handles signals. Closing waits for
+ * the terminal, so that the report or the error comes last and whole, unless a signal has asked the process to end.
+ */
+const unblocked = (signals: Subject<string>, display: Display): Display => {
+  const terminals = [process.stdout, process.stderr].filter(({ isTTY }) => isTTY);
+  let isSignalled = false;
+  signals.subscribe(() => {
+    isSignalled = true;
+  });
+  setTerminalBlocking(false);
+  const close = async (): Promise<void> => {
+    if (!isSignalled)
+      await Promise.race([Promise.all(terminals.map(delivered)), firstValueFrom(signals)]);
+    setTerminalBlocking(!isSignalled);
+    await display.close();
+  };
+  return { ...display, close };
+};
+
 /** Logs the progress of startup. */
 const tellStart = ({ system }: Launched, display: Display): void => {
   const beganMs = performance.now();
@@ -159,9 +179,11 @@ type Ended = {
 const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> => {
   const { topology, actorsRoot, forMs } = wanted;
   let launched: Launched | undefined;
-  unblockTerminal();
-  const display = displayFor(wanted, io, () => launched);
   const signals = new ReplaySubject<string>(1);
+  const display = unblocked(
+    signals,
+    displayFor(wanted, io, () => launched),
+  );
   const force = (): void => {
     io.err('stopped at once, without draining');
     void display.close();

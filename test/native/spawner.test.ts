@@ -1,7 +1,7 @@
 /** Programs that a small process of ours starts. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { json } from 'node:stream/consumers';
 import { afterAll, assert, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -195,4 +195,10 @@ process.exit();`,
     child.kill('SIGKILL');
     await until(() => !sleeps() && !isAlive(small));
   });
+});
+
+test('the helper does not share our standard error, whose blocking mode its start would change', async () => {
+  const ran = await run(['sh', '-c', 'readlink /proc/$PPID/fd/2']);
+  expect(ran).toMatchObject({ how: 'ended', code: 0 });
+  expect(ran).not.toMatchObject({ out: `${readlinkSync('/proc/self/fd/2')}\n` });
 });

@@ -263,6 +263,24 @@ test.skipIf(!hasScript).each(['xterm', 'dumb'])(
   },
 );
 
+test.skipIf(!hasScript)(
+  'a node that fails on a paused terminal shows its error last (needs script)',
+  async () => {
+    const { args, dataDir } = start('crash.yaml');
+    const line = `echo ready; read go; TERM=xterm exec node runtime ${args.join(' ')}`;
+    const run = launch('script', ['-qec', line, '/dev/null'], { input: true });
+    await run.saw(/ready/);
+    run.type('\u0013\n');
+    await expect.poll(() => existsSync(path.join(dataDir, 'crashes'))).toBe(true);
+    await expect.poll(() => existsSync(controlPath(dataDir))).toBe(false);
+    run.type('\u0011');
+    const { code, stdout } = await run.done;
+    expect(code).toBe(1);
+    expect(stdout.split('\u001b[J').at(-1)).toMatch(/CyberMesh [\s\S]*error: .*gave up.*\s+$/);
+    expect(stdout.split('\u001b[J').at(-1)).not.toContain('Ctrl-C');
+  },
+);
+
 test.each([
   ['ENOSPC', 'exec node runtime version > /dev/full'],
   ['EFBIG', 'ulimit -f 1; exec node runtime help start > "$0"'],
