@@ -240,7 +240,9 @@ const kafka = z
         'How to read a date such as 5/7/2017 in records with the columns of CICFlowMeter; by default day-first',
       ),
     waitS: log.waitS,
-    flowsMax: log.flowsMax,
+    flowsMax: log.flowsMax.describe(
+      'Flows that can wait at once; above that, the oldest are analysed early, but new ones of GoFlow2 are skipped',
+    ),
   })
   .describe('Flow records in a topic of Apache Kafka');
 

@@ -78,6 +78,20 @@ const straysOf = (at: (feature: number) => number, perSecond: number): number =>
 /** The longest span over which floods are counted. */
 const RECENT_S = 10;
 
+const UNTIMED = FLOW_MARK.exported | FLOW_MARK.timeUnknown;
+/** An exported flow without times is presumed to have had this modest rate, for at most a router's usual active timeout. */
+const UNTIMED_PACKETS_PER_S = 5;
+const UNTIMED_S_MAX = 60;
+
+/** The time over which a flow's packets are spread. If an unknown duration counted as none, every telephone call would be a flood. */
+const secondsOf = (durationUs: number, packets: number, marks: number): number => {
+  const isUnknown = durationUs === 0 && (marks & UNTIMED) === UNTIMED;
+  return Math.max(
+    1,
+    isUnknown ? Math.min(UNTIMED_S_MAX, packets / UNTIMED_PACKETS_PER_S) : durationUs / 1e6,
+  );
+};
+
 /** Row `row` of `columns` (FLOW records), with its vector. */
 export const factsOf = (columns: DataView, row: number, vectors: Float32Array): Facts => {
   const from = row * FEATURE_COUNT;
@@ -87,7 +101,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const isTcp = FLOW.get.protocol(columns, row) === TCP;
   const [forward, backward] = [at(F.tot_fwd_pkts), at(F.tot_bwd_pkts)];
   const [foreBytes, backBytes] = [at(F.totlen_fwd_pkts), at(F.totlen_bwd_pkts)];
-  const seconds = Math.max(1, at(F.flow_duration) / 1e6);
+  const seconds = secondsOf(at(F.flow_duration), forward, marks);
   const perSecond = Math.ceil(forward / seconds);
   const share = isExported ? 1 / seconds : 1;
   // Tools that write flow tables split connections into pieces, many of which would look like strays.

@@ -145,8 +145,9 @@ const queue = ({ flows, bySecond }: Waiting, slot: number, second: number): void
 const join = (all: Waiting, slot: number, record: FlowRecord): 'taken' | 'repeated' | undefined => {
   const { flows } = all;
   const known = flows.record(slot);
-  if (isRepeated(known, record) && countRepeat(flows, slot)) return 'repeated';
-  const both = together(known, record, flows.exporter(slot).jitterUs);
+  const { jitterUs } = flows.exporter(slot);
+  if (isRepeated(known, record, jitterUs) && countRepeat(flows, slot)) return 'repeated';
+  const both = together(known, record, jitterUs);
   if (both === undefined) return undefined;
   flows.replace(slot, both);
   const [before, second] = [flows.get(slot, W.second), secondOf(both)];
@@ -232,10 +233,11 @@ export const conversations = (
   waitS: number,
   waitingMax: number,
   observer?: SlotObserver,
+  firstWaitS = waitS,
 ): Conversations => {
   const flows = waitingFlows();
   const newest = newestOf(flows, waitingMax);
-  const told = lateness(waitS);
+  const told = lateness(waitS, firstWaitS);
   const all: Waiting = {
     ...{ flows, newest, bySecond: new Map(), presume: flagPresumer(), observer },
     ...{ count: 0, merges: 0, waitS, next: 0, only: '' },

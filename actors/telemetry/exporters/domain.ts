@@ -21,6 +21,8 @@ export type Sight = {
   both: number;
   one: number;
   isOneWayTold?: boolean;
+  /** The number of consecutive long flows without a duration. */
+  untimed?: number;
   /** Which TCP flags the exporter sends: those of all packets of a flow, those of the first packet, or none. */
   flags?: 'all' | 'first' | 'none' | undefined;
 };

@@ -84,12 +84,13 @@ export const together = (
 const PASSING_US = 10_000;
 
 /** A router that meters on both ingress and egress exports each direction twice. */
-export const isRepeated = (known: FlowRecord, told: FlowRecord): boolean => {
+export const isRepeated = (known: FlowRecord, told: FlowRecord, skewUs = 0): boolean => {
   if (told.isSample === true) return false;
   const way = isFromLower(known) === isFromLower(told) ? known.forward : known.backward;
   const { packets, bytes } = told.forward;
   if (way?.packets !== packets || way.bytes !== bytes) return false;
-  return told.firstUs >= known.firstUs - PASSING_US && told.lastUs <= known.lastUs + PASSING_US;
+  const slackUs = PASSING_US + skewUs;
+  return told.firstUs >= known.firstUs - slackUs && told.lastUs <= known.lastUs + slackUs;
 };
 
 /** Synchronised router clocks differ by less than this, even though NetFlow v9 gives only whole seconds. */

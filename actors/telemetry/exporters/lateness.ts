@@ -41,13 +41,13 @@ const coveringOf = (counts: Float64Array): number => {
   return 0;
 };
 
-/** `leastS` is the configured wait, which is the minimum. */
-export const lateness = (leastS: number): Lateness => {
+/** `leastS` is the configured wait, which is the minimum. `firstS` is the one that an earlier run has learnt. */
+export const lateness = (leastS: number, firstS = leastS): Lateness => {
   /** A histogram of export delays in seconds. */
   const counts = new Float64Array(SLOW_S_MAX + 1);
   const soon = counts.subarray(0, MIXED_S_MAX + 1);
   let clockS = 0;
-  let waitS = leastS;
+  let waitS = firstS;
   let neededAtS = 0;
   return {
     note: (second) => {
@@ -58,6 +58,7 @@ export const lateness = (leastS: number): Lateness => {
       if (nowS === clockS) return waitS;
       const kept = 0.5 ** (Math.max(0, nowS - clockS) / HALF_LIFE_S);
       for (let i = 0; i < counts.length; i += 1) counts[i]! *= kept;
+      if (clockS === 0) neededAtS = nowS;
       clockS = nowS;
       const isSlow = sumOf(soon) < SHARE_MIN * sumOf(counts);
       const wantedS = Math.max(leastS, coveringOf(isSlow ? counts : soon));

@@ -16,7 +16,7 @@ import { droppedAt } from './kernel-drops.ts';
 import { decoder } from './packets.ts';
 import type { FlowRecord } from './record.ts';
 import { recordWriter } from './rows.ts';
-import { FULL, waitWarning, warnOfOneWay } from './warnings.ts';
+import { FULL, waitWarning, warnOfOneWay, warnOfUntimed } from './warnings.ts';
 
 /** The requested size of the socket's receive buffer. The kernel may cap it. */
 const KERNEL_BYTES = 4 << 20;
@@ -78,6 +78,7 @@ export const collectorOf = (
     flow: (record, { exporter, isOfUlogd }) => {
       const fate = waiting.put(record, exporter);
       if (!isOfUlogd) warnOfOneWay(exporter, report);
+      warnOfUntimed(record, exporter, report);
       if (fate === 'taken') return;
       report.emit(`exporter_flows_${fate}`, 1);
       if (fate === 'full' || fate === 'late') say(fate === 'full' ? FULL : LATE, exporter.name);

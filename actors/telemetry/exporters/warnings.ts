@@ -1,6 +1,7 @@
 /** Warnings about the flows of routers, whether they arrive over UDP or through a topic. */
 import type { Reporter } from '../step.ts';
 import type { Exporter } from './domain.ts';
+import type { FlowRecord } from './record.ts';
 import { tellsOneWay } from './sight.ts';
 
 export const FULL = 'more flows are waiting than source.flowsMax allows: some are dropped';
@@ -16,6 +17,24 @@ export const warnOfOneWay = ({ name, sight }: Exporter, report: Reporter): void 
   if (sight.isOneWayTold === true || !tellsOneWay(sight)) return;
   sight.isOneWayTold = true;
   report.log('warn', ONE_WAY, { exporter: name });
+};
+
+const UNTIMED =
+  "an exporter's flows have no duration, so slow attacks and small floods are missed: " +
+  'have it send flowStartMilliseconds and flowEndMilliseconds (softflowd -A milli)';
+/** Among this many flows of so many packets each, some would last a while. */
+const UNTIMED_RUN = 100;
+const LONG_PACKETS = 10;
+
+export const warnOfUntimed = (
+  record: FlowRecord,
+  { name, sight }: Exporter,
+  report: Reporter,
+): void => {
+  if (record.forward.packets < LONG_PACKETS || sight.untimed === UNTIMED_RUN) return;
+  sight.untimed =
+    record.isTimeUnknown && record.firstUs === record.lastUs ? (sight.untimed ?? 0) + 1 : 0;
+  if (sight.untimed === UNTIMED_RUN) report.log('warn', UNTIMED, { exporter: name });
 };
 
 /** A warning is logged each time the wait has grown by this factor. */

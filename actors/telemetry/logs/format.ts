@@ -91,7 +91,7 @@ export type Connection = {
 const PROTOCOLS: { readonly [name: string]: number } = {
   ...{ icmp: 1, igmp: 2, 'ip-in-ip': 4, tcp: 6, udp: 17, ipv6: 41, gre: 47, esp: 50, ah: 51 },
   ...{ 'ipv6-icmp': 58, sctp: 132, hopopt: 0, ipv4: 4, 'ipv6-frag': 44, rsvp: 46, eigrp: 88 },
-  ...{ ospfigp: 89, pim: 103, vrrp: 112, l2tp: 115 },
+  ...{ ospfigp: 89, pim: 103, vrrp: 112, l2tp: 115, icmpv6: 58 },
 };
 const ICMP6 = 58;
 

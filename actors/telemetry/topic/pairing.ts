@@ -2,11 +2,12 @@
  * Joins the two directions of the flows that a collector has written to a topic. The clock is the collector's time of receipt, so a
  * backlog is paired like live traffic. Each flow keeps the offsets of all its records, so that a restart rereads all of them or none.
  */
+import { LATE_MAX_S } from '#proto/late-flows.ts';
 import { newLru, peek, touch } from '#proto/lru.ts';
 import { conversations, type SlotObserver } from '../exporters/conversations.ts';
 import type { Exporter } from '../exporters/domain.ts';
 import type { FlowRecord } from '../exporters/record.ts';
-import { FULL, waitWarning, warnOfOneWay } from '../exporters/warnings.ts';
+import { FULL, waitWarning, warnOfOneWay, warnOfUntimed } from '../exporters/warnings.ts';
 import { quoted } from '../logs/format.ts';
 import type { Reporter } from '../step.ts';
 import type { RouterFlow } from './goflow.ts';
@@ -17,14 +18,26 @@ const WAIT_S = 25;
 const ROUTERS_MAX = 4_096;
 /** The average number of records that a waiting flow may have. Samples of one flow are summed, so it has no limit by itself. */
 const RECORDS_PER_FLOW_MAX = 8;
-/** The collector's clock was set back if all records are behind while their times advance over this many seconds. */
+/** The collector's clock was set back if all records are BACK_S behind, while their times advance over BACK_TICKS seconds. */
+const BACK_S = 120;
 const BACK_TICKS = 30;
+
+const SET_BACK =
+  "the collector's times have gone back, so waiting flows are analysed at once: its clock was set, or a second collector is catching up";
+
+const whyLate = ({ receivedUs, record, router }: RouterFlow): string =>
+  receivedUs - record.lastUs > LATE_MAX_S * 1e6
+    ? `a flow arrived more than 15 minutes after its end: check the clock and the timeouts of ${quoted(router)}`
+    : 'a flow is more than 15 minutes behind earlier records: check the clocks of all collectors';
 
 export type Pairing = {
   /** Returns the reason if the record is left out. */
   put(flow: RouterFlow, origin: Origin): string | undefined;
   /** Lets time pass while no flow has arrived for `quietMs`. */
   idle(quietMs: number): void;
+  /** Lets time pass until a moment that the topic's other flows have reached. */
+  runTo(timeUs: number): void;
+  waitS(): number;
 };
 
 /** Takes a finished flow, whose record is valid only during the call. `second` is its place in the time order. */
@@ -70,9 +83,15 @@ const exportersByName = (): ((flow: RouterFlow) => Exporter) => {
   };
 };
 
-export const pairingOf = (flowsMax: number, report: Reporter, paired: Paired): Pairing => {
+/** `firstWaitS` is the wait at the end of the previous run. */
+export const pairingOf = (
+  flowsMax: number,
+  report: Reporter,
+  paired: Paired,
+  firstWaitS = WAIT_S,
+): Pairing => {
   const { observer, count, expect, see } = originsBySlot(paired);
-  const waiting = conversations(WAIT_S, flowsMax, observer);
+  const waiting = conversations(WAIT_S, flowsMax, observer, firstWaitS);
   const exporterOf = exportersByName();
   const tellWait = waitWarning(WAIT_S, report);
   /** The newest time of receipt, and the clock, which runs on from there while the topic is quiet. */
@@ -86,14 +105,20 @@ export const pairingOf = (flowsMax: number, report: Reporter, paired: Paired): P
     if (merges > 0) report.emit('exporter_flows_merged', merges);
   };
   const receive = (second: number): void => {
-    if (second < newestS - WAIT_S) behind.add(second);
+    if (second < newestS - BACK_S) behind.add(second);
     else if (behind.size > 0) behind.clear();
     if (behind.size >= BACK_TICKS) {
+      report.log('warn', SET_BACK, { backS: newestS - second });
+      behind.clear();
       waiting.flush(see);
       [newestS, clockS] = [0, 0];
     }
     newestS = Math.max(newestS, second);
     if (second > clockS) advance(second);
+  };
+  const runTo = (timeUs: number): void => {
+    // The clock stops with the last flow. Otherwise all that a collector has buffered during an outage would be late.
+    while (waiting.waiting() > 0 && clockS + 1 <= timeUs / 1e6) advance(clockS + 1);
   };
   return {
     put: (flow, origin) => {
@@ -103,13 +128,13 @@ export const pairingOf = (flowsMax: number, report: Reporter, paired: Paired): P
       const isFull = count() >= RECORDS_PER_FLOW_MAX * flowsMax;
       const fate = isFull ? 'full' : waiting.put(flow.record, exporter);
       warnOfOneWay(exporter, report);
+      warnOfUntimed(flow.record, exporter, report);
       if (fate !== 'taken') report.emit(`exporter_flows_${fate}`, 1);
-      if (fate !== 'late') return fate === 'full' ? FULL : undefined;
-      return `a flow arrived more than 15 minutes after its end: check the clock and the timeouts of ${quoted(flow.router)}`;
+      if (fate === 'late') return whyLate(flow);
+      return fate === 'full' ? FULL : undefined;
     },
-    idle: (quietMs) => {
-      // The clock stops with the last flow. Otherwise all that a collector has buffered during an outage would be late.
-      while (waiting.waiting() > 0 && clockS + 1 <= newestS + quietMs / 1e3) advance(clockS + 1);
-    },
+    idle: (quietMs) => runTo(newestS * 1e6 + quietMs * 1e3),
+    runTo,
+    waitS: waiting.waitS,
   };
 };

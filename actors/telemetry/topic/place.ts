@@ -13,6 +13,8 @@ const schema = z.strictObject({
   next: z.array(offset),
   /** Inclusive ranges of earlier offsets that have not been analysed yet. */
   left: z.array(z.array(z.tuple([offset, offset]))),
+  /** How long the flows of routers waited for their other direction, if the topic has any. */
+  pairingS: z.int().min(0).optional(),
 });
 export type TopicPlace = z.output<typeof schema>;
 

@@ -127,26 +127,40 @@ const pairedInto = (work: Work): Paired => {
 };
 
 const passOn = (work: Work, { told, origin }: Queued): void => {
-  if (!('router' in told)) return putInOrder(work, { ...told, origins: [origin] });
-  work.pairing ??= pairingOf(work.source.flowsMax, work.report, pairedInto(work));
+  if (!('router' in told)) {
+    putInOrder(work, { ...told, origins: [origin] });
+    return work.pairing?.runTo(told.lastUs);
+  }
+  work.pairing ??= pairingOf(
+    work.source.flowsMax,
+    work.report,
+    pairedInto(work),
+    work.from.pairingS,
+  );
   const why = work.pairing.put(told, origin);
   if (why !== undefined) leaveOut(work, why, origin);
 };
 
-/** Merges the queues by time, and stops if a partition may still have earlier flows. `isAll` overrides that when too many wait. */
-const merge = (work: Work, isAll: boolean): void => {
-  const { queues } = work;
-  for (;;) {
-    let first: Queued | undefined;
-    for (const [partition, queue] of queues.entries()) {
-      const [head] = queue;
-      if (head === undefined && !isAtEnd(work, partition) && !isAll) return;
-      if (head !== undefined && !(first !== undefined && first.atUs <= head.atUs)) first = head;
-    }
-    if (first === undefined) return;
-    queues[first.origin.partition]!.shift();
-    passOn(work, first);
+/** The earliest record behind those that were `taken`. Undefined if a partition may still have earlier flows, unless `isAll` is set. */
+const earliest = (work: Work, taken: readonly number[], isAll: boolean): Queued | undefined => {
+  let first: Queued | undefined;
+  for (const [partition, queue] of work.queues.entries()) {
+    const head = queue[taken[partition]!];
+    if (head === undefined && !isAtEnd(work, partition) && !isAll) return undefined;
+    if (head !== undefined && !(first !== undefined && first.atUs <= head.atUs)) first = head;
   }
+  return first;
+};
+
+/** Merges the queues by time. With `isAll`, when too many wait, it empties them. */
+const merge = (work: Work, isAll: boolean): void => {
+  // Each queue is shortened only once, because `shift` copies a large array.
+  const taken = work.queues.map(() => 0);
+  for (let next = earliest(work, taken, isAll); next; next = earliest(work, taken, isAll)) {
+    taken[next.origin.partition]! += 1;
+    passOn(work, next);
+  }
+  for (const [partition, queue] of work.queues.entries()) queue.splice(0, taken[partition]);
 };
 
 type Fetched = Extract<Awaited<ReturnType<Bus['fetch']>>, { outcome: 'ok' }>;
@@ -316,7 +330,8 @@ export const topicReading = (
       mark: () => {
         const place = withEarlier(topicPlaceOf(work.next, work.open), from, work.anew);
         void driver?.commit(source.topic, source.group, startsOf(place));
-        return { after: JSON.stringify(place), rows: work.rows };
+        const pairingS = work.pairing?.waitS() ?? from.pairingS;
+        return { after: JSON.stringify({ ...place, pairingS }), rows: work.rows };
       },
     },
     close: async () => {

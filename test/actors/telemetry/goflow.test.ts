@@ -60,6 +60,7 @@ test.each([
     { proto: 6, tcp_flags: undefined },
     { protocol: 6, sampling: 1, isTimeUnknown: false, forward: { flags: undefined } },
   ],
+  [{ proto: 'ICMPv6' }, { protocol: 58 }],
   [{ time_flow_start_ns: T * 1e9 }, { isTimeUnknown: true }],
   [{ time_flow_end_ns: '2023-11-14T22:13:20.25Z' }, { lastUs: (T + 0.25) * 1e6 }],
 ])('%j is read as %j', (over, record) => {

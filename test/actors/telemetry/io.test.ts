@@ -195,6 +195,7 @@ const inTar = (name: string): Uint8Array => {
 test.each([
   ['pcap', gzipSync(gzipSync(capture(3))), /is compressed twice: decompress it once/],
   ['pcap', gzipSync(inTar('x.pcap')), /is a tar archive: unpack it first/],
+  ['flows', Buffer.of(0x0c, 0xa5, 2, 0), /is a flow file of nfdump/],
   ['flows', 'PAR1\x15\x04\x15', /is a Parquet file: convert it to CSV/],
   ['pcap', TABLE, /is not a capture but a table of flows: set kind of the source to flows/],
   ['flows', capture(3), /is a capture, not a table of flows: set kind of the source to pcap/],

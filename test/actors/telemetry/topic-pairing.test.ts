@@ -96,10 +96,42 @@ test('the whole seconds of NetFlow v9 do not turn a server into a client', async
   expect(await opened([[early, query(1, { type })]]).flows(1)).toEqual([whole(1)]);
 });
 
+test('they do not hide a duplicate either', async () => {
+  const type = 'NETFLOW_V9';
+  const again = query(1, { type, time_flow_end_ns: (T + 1.9) * 1e9 });
+  const { flows } = opened([[query(1, { type }), again, answer(1, { type })]]);
+  expect(await flows(1)).toEqual([whole(1)]);
+});
+
 test('flows of routers and of logs leave in one time order', async () => {
   const { flows } = opened([range(200).flatMap(both), range(200).map((k) => zeekRecord(k))]);
   const seconds = (await flows(400)).map(({ second }) => second);
   expect(seconds).toEqual(seconds.toSorted((a, b) => a - b));
+});
+
+test('flows of a collector that has gone quiet leave in their turn among those of a log', async () => {
+  const { flows } = opened([both(5), range(2_000).map((k) => zeekRecord(k))]);
+  expect(await flows(10)).toContainEqual(whole(5));
+});
+
+test('the longer wait for a slow router outlasts a restart', async () => {
+  const slow = (second: number) => answer(second, { time_received_ns: (T + second + 60) * 1e9 });
+  const partitions = [range(600).map((second) => query(second)), range(600).map(slow)];
+  const first = opened(partitions);
+  await first.flows(300);
+  const later = await opened(partitions, first.mark()).flows(100);
+  expect(later.filter(({ packets }) => packets !== 2)).toEqual([]);
+});
+
+test('a second collector that catches up on a minute splits no connection', async () => {
+  const { flows } = opened([[query(100), ...range(60, 40).flatMap(both), answer(100)]]);
+  expect(await flows(61)).toContainEqual(whole(100));
+});
+
+test('after the clocks were set back by minutes, only the first flows count as delayed', async () => {
+  const { flows, counters } = opened([[600, ...range(100)].flatMap(both)]);
+  expect((await flows(101)).slice(30)).toEqual(range(71, 29).map(whole));
+  expect(counters.exporter_flows_delayed).toBe(29);
 });
 
 test('what a collector has buffered during an outage is not late', async () => {
