@@ -170,6 +170,24 @@ export const isRare = (hosts: Hosts, place: string, host: string): boolean => {
   return !isPopularNow(hosts, peek(hosts.audiences, place)!);
 };
 
+/**
+ * Whether `place` is popular among the present hosts that contact other networks at all. Printers, cameras and telephones that never
+ * do would make the cloud storage of a whole office rare. This may visit every host, so it is asked only before an accusation.
+ */
+export const isPopularAmongOutbound = (
+  { known, audiences, clock }: Hosts,
+  place: string,
+): boolean => {
+  const nowS = watchedNow(clock);
+  const visitors = (peek(audiences, place) ?? []).filter((key) => !hasLeft(peek(known, key), nowS));
+  let outbound = 0;
+  return known.values.every((host) => {
+    // Only an external contact sets the hour.
+    if (host.hour !== 0 && !hasLeft(host, nowS)) outbound += 1;
+    return visitors.length > rareMaxOf(outbound);
+  });
+};
+
 /** Marks the host as suspect. Only the first reason is kept. */
 export const suspect = (host: Host, why: Suspicion, atS: number): void => {
   confirm(host, 'suspect');

@@ -6,7 +6,7 @@
 import { watchedAt } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
-import { type Host, type Hosts, isRare } from './hosts.ts';
+import { type Host, type Hosts, isPopularAmongOutbound, isRare } from './hosts.ts';
 import { favourAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
 /** The payload between a host and an external network, in the current and the previous hour. */
@@ -80,5 +80,6 @@ export const weigh = (
     return undefined;
   }
   const isOut = upBytes >= DIRECTION_TIMES * downBytes && upBytes >= PAST_TIMES * pastBytes;
-  return isOut ? { upBytes, downBytes, pastBytes } : undefined;
+  if (!isOut || isPopularAmongOutbound(hosts, network)) return undefined;
+  return { upBytes, downBytes, pastBytes };
 };

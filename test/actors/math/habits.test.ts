@@ -165,6 +165,21 @@ test('behind NAT64, the sites that others visit do not make every IPv4 server a 
   expect(upload('198.51.100.8')).toEqual([]);
 });
 
+test('devices that only talk internally do not make the shared service of an office rare', () => {
+  const of = (length: number, net: number, to: string): Flow[] =>
+    Array.from({ length }, (_, k) => ({ atS: 0, from: `10.9.${net}.${k + 1}`, to }));
+  const upload = (colleagues: number, devicesTo: string) =>
+    judge([
+      ...of(colleagues, 1, MASTER),
+      ...of(200, 2, devicesTo),
+      ...ordinary(26),
+      { atS: DAY_S + 9_000, to: MASTER, up: 80e6, down: 1e4 },
+    ]).map(({ threat }) => threat);
+  expect(upload(5, '10.9.3.1')).toEqual([]);
+  expect(upload(1, '10.9.3.1')).toEqual(['data_exfil']);
+  expect(upload(5, '198.51.100.7')).toEqual(['data_exfil']);
+});
+
 test('a backup that is made every night is no theft', () => {
   const backup = (night: number): Flow => ({
     ...{ atS: night * DAY_S + 20_000, to: MASTER, down: 1e4 },
