@@ -84,8 +84,14 @@ const UNTIMED_PACKETS_PER_S = 5;
 const UNTIMED_S_MAX = 60;
 
 /** The time over which a flow's packets are spread. If an unknown duration counted as none, every telephone call would be a flood. */
-const secondsOf = (durationUs: number, packets: number, marks: number): number => {
-  const isUnknown = durationUs === 0 && (marks & UNTIMED) === UNTIMED;
+const secondsOf = (at: (feature: number) => number, marks: number): number => {
+  const durationUs = at(F.flow_duration);
+  const packets = at(F.tot_fwd_pkts);
+  // TCP without any ACK is no stream, however long it took.
+  const isUnknown =
+    durationUs === 0 &&
+    (marks & UNTIMED) === UNTIMED &&
+    !(at(F.protocol) === TCP && at(F.ack_flag_cnt) === 0);
   return Math.max(
     1,
     isUnknown ? Math.min(UNTIMED_S_MAX, packets / UNTIMED_PACKETS_PER_S) : durationUs / 1e6,
@@ -101,7 +107,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const isTcp = FLOW.get.protocol(columns, row) === TCP;
   const [forward, backward] = [at(F.tot_fwd_pkts), at(F.tot_bwd_pkts)];
   const [foreBytes, backBytes] = [at(F.totlen_fwd_pkts), at(F.totlen_bwd_pkts)];
-  const seconds = secondsOf(at(F.flow_duration), forward, marks);
+  const seconds = secondsOf(at, marks);
   const perSecond = Math.ceil(forward / seconds);
   const share = isExported ? 1 / seconds : 1;
   // Tools that write flow tables split connections into pieces, many of which would look like strays.

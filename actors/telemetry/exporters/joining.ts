@@ -89,7 +89,8 @@ export const isRepeated = (known: FlowRecord, told: FlowRecord, skewUs = 0): boo
   const way = isFromLower(known) === isFromLower(told) ? known.forward : known.backward;
   const { packets, bytes } = told.forward;
   if (way?.packets !== packets || way.bytes !== bytes) return false;
-  const slackUs = PASSING_US + skewUs;
+  // It stays below the skew of a second, or the next second's record of a steady stream would pass for a duplicate.
+  const slackUs = Math.max(PASSING_US, skewUs - PASSING_US);
   return told.firstUs >= known.firstUs - slackUs && told.lastUs <= known.lastUs + slackUs;
 };
 

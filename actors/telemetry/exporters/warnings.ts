@@ -20,7 +20,7 @@ export const warnOfOneWay = ({ name, sight }: Exporter, report: Reporter): void 
 };
 
 const UNTIMED =
-  "an exporter's flows have no duration, so slow attacks and small floods are missed: " +
+  "an exporter's flows have no duration, so slow attacks and some floods are missed: " +
   'have it send flowStartMilliseconds and flowEndMilliseconds (softflowd -A milli)';
 /** Among this many flows of so many packets each, some would last a while. */
 const UNTIMED_RUN = 100;

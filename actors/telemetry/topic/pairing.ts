@@ -35,8 +35,8 @@ export type Pairing = {
   put(flow: RouterFlow, origin: Origin): string | undefined;
   /** Lets time pass while no flow has arrived for `quietMs`. */
   idle(quietMs: number): void;
-  /** Lets time pass until a moment that the topic's other flows have reached. */
-  runTo(timeUs: number): void;
+  /** The topic's other flows of this time are due, so those of routers leave too, unless their wait has been extended. */
+  releaseUntil(timeUs: number): void;
   waitS(): number;
 };
 
@@ -134,7 +134,7 @@ export const pairingOf = (
       return fate === 'full' ? FULL : undefined;
     },
     idle: (quietMs) => runTo(newestS * 1e6 + quietMs * 1e3),
-    runTo,
+    releaseUntil: (timeUs) => runTo(timeUs + (WAIT_S + 1) * 1e6),
     waitS: waiting.waitS,
   };
 };

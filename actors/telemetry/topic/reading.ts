@@ -129,7 +129,7 @@ const pairedInto = (work: Work): Paired => {
 const passOn = (work: Work, { told, origin }: Queued): void => {
   if (!('router' in told)) {
     putInOrder(work, { ...told, origins: [origin] });
-    return work.pairing?.runTo(told.lastUs);
+    return work.pairing?.releaseUntil(told.lastUs - work.source.waitS * 1e6);
   }
   work.pairing ??= pairingOf(
     work.source.flowsMax,

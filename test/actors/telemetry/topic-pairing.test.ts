@@ -103,6 +103,16 @@ test('they do not hide a duplicate either', async () => {
   expect(await flows(1)).toEqual([whole(1)]);
 });
 
+test('equal records of consecutive seconds are no duplicates', async () => {
+  const steady = range(10).map((second) => goflowRecord(second, { type: 'NETFLOW_V9' }));
+  expect(await opened([steady]).flows(10)).toHaveLength(10);
+});
+
+test('a log that is half a minute ahead splits no connection', async () => {
+  const { flows } = opened([[query(1), zeekRecord(46), answer(1)]]);
+  expect(await flows(2)).toContainEqual(whole(1));
+});
+
 test('flows of routers and of logs leave in one time order', async () => {
   const { flows } = opened([range(200).flatMap(both), range(200).map((k) => zeekRecord(k))]);
   const seconds = (await flows(400)).map(({ second }) => second);

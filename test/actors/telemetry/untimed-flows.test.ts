@@ -7,7 +7,7 @@ import { bytesOf } from '#proto/flow-batch.ts';
 import { goflowRecord, T } from '#test/kit/kafka/topic-records.ts';
 import { judge } from '../../../bench/detection/evaluation/run.ts';
 
-const stream = (packets: number, tookS = 0) => {
+const stream = (packets: number, tookS = 0, over = {}) => {
   const fields = {
     src_addr: '203.0.113.9',
     dst_port: 16_400,
@@ -15,15 +15,21 @@ const stream = (packets: number, tookS = 0) => {
     bytes: 200 * packets,
     time_flow_start_ns: (T - tookS) * 1e9,
   };
-  const { record } = routerFlowOf(goflowRecord(0, fields)) as RouterFlow;
+  const { record } = routerFlowOf(goflowRecord(0, { ...fields, ...over })) as RouterFlow;
   return { ...record, backward: { packets: 0, bytes: 0, flags: 0 } };
 };
 
 test.each([
-  ['a minute of one-way voice is no flood', 3_000, false],
-  ['a large flood is still found', 6_000_000, true],
-])('without times, %s', async (_, packets, isFlood) => {
-  const { count, vectors, columns } = rowsOf([stream(packets)], 1);
+  ['a minute of one-way voice is no flood', 3_000, false, {}],
+  ['a large flood is still found', 6_000_000, true, {}],
+  [
+    'as many SYNs as that voice has packets are a flood',
+    3_000,
+    true,
+    { proto: 'TCP', tcp_flags: 2, bytes: 120_000 },
+  ],
+])('without times, %s', async (_, packets, isFlood, over) => {
+  const { count, vectors, columns } = rowsOf([stream(packets, 0, over)], 1);
   const batch = { shape: 'rows', count, vectors: bytesOf(vectors), columns } as const;
   const { incidents } = await judge([{ batch, fileEnd: true }], { ml: false });
   expect(incidents.length > 0).toBe(isFlood);
