@@ -68,7 +68,7 @@ export const liveDisplay = (
   let footer: readonly string[] = ['', 'Ctrl-C stops'];
   let isOpen = true;
   const draw = ({ now, before }: Frame): void =>
-    screen.draw([...statusLines(header(), now, before, screen.width()), ...footer]);
+    screen.draw([...statusLines(header(), now, before, screen.width()), ...footer], !isOpen);
   const view = frames(snapshots(take, REDRAW_MS)).subscribe(draw);
   const drawLast = async (): Promise<void> => {
     footer = [];

@@ -114,8 +114,9 @@ const displayFor = (wanted: Wanted, io: CliIo, launched: () => Launched | undefi
  * Keeps Ctrl-S or a stalled SSH connection from blocking the main thread, which restarts actors and handles signals. Closing waits for
  * the terminal, so that the report or the error comes last and whole, unless a signal has asked the process to end.
  */
-const unblocked = (signals: Subject<string>, display: Display): Display => {
+const unblocked = (signals: Subject<string>, display: Display, deafen: () => void): Display => {
   const terminals = [process.stdout, process.stderr].filter(({ isTTY }) => isTTY);
+  if (terminals.length === 0) return display;
   let isSignalled = false;
   signals.subscribe(() => {
     isSignalled = true;
@@ -124,6 +125,8 @@ const unblocked = (signals: Subject<string>, display: Display): Display => {
   const close = async (): Promise<void> => {
     if (!isSignalled)
       await Promise.race([Promise.all(terminals.map(delivered)), firstValueFrom(signals)]);
+    // No listener could run during a blocked write, so signals get their default action back.
+    if (!isSignalled) deafen();
     setTerminalBlocking(!isSignalled);
     await display.close();
   };
@@ -180,10 +183,8 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
   const { topology, actorsRoot, forMs } = wanted;
   let launched: Launched | undefined;
   const signals = new ReplaySubject<string>(1);
-  const display = unblocked(
-    signals,
-    displayFor(wanted, io, () => launched),
-  );
+  const shown = displayFor(wanted, io, () => launched);
+  const display: Display = unblocked(signals, shown, () => deafen());
   const force = (): void => {
     io.err('stopped at once, without draining');
     void display.close();

@@ -10,8 +10,8 @@ export type Terminal = {
 };
 
 export type Screen = {
-  /** Replaces what was drawn before. The frame is skipped while earlier output waits. */
-  readonly draw: (lines: readonly string[]) => void;
+  /** Replaces what was drawn before. The frame is skipped while earlier output waits, unless it is the last. */
+  readonly draw: (lines: readonly string[], isLast?: boolean) => void;
   /** Prints permanent lines above the block. */
   readonly above: (text: string) => void;
   readonly width: () => number;
@@ -48,8 +48,8 @@ export const openScreen = (out: Terminal): Screen => {
     drawn = lines;
   };
   return {
-    draw: (lines) => {
-      if (!out.writableLength) put('', fitting(lines));
+    draw: (lines, isLast = false) => {
+      if (isLast || !out.writableLength) put('', fitting(lines));
     },
     above: (text) => {
       if ((out.writableLength ?? 0) > WAITING_BYTES_MAX) lost += 1;

@@ -238,7 +238,7 @@ const fieldMisfit = (
   b: Field<unknown>,
   use: Use,
 ): string | undefined => {
-  if (use === 'stored' && a.code === 'optional' && b.code !== 'optional')
+  if (use === 'stored' && a.code === 'optional' && b.code !== 'optional' && b.code !== 'shared')
     return fieldMisfit(where, a.item!, b, use);
   if (use === 'stored' && a.code === 'oneOf' && b.code === 'oneOf') {
     const known = new Set(a.values!.slice(0, WORDS_MAX));
