@@ -37,3 +37,9 @@ export const IPSEC_NAT_PORT = 4500;
 export const LINUX_VXLAN_PORT = 8472;
 
 export const DHCP_SERVER = 67;
+
+/** Common TCP services whose clients may have a lower port: databases, brokers, remote desktops, proxies and the web. */
+export const SERVICE_PORTS: ReadonlySet<number> = new Set([
+  1433, 1521, 1883, 2049, 3128, 3306, 3389, 5432, 5672, 5900, 5985, 5986, 6379, 8000, 8080, 8443,
+  8883, 9092, 9200, 27_017,
+]);

@@ -1,8 +1,9 @@
 /** Merges two records of one conversation: its two directions, a duplicate from one router, or the records of two routers. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, isEchoRequest } from '#proto/ip.ts';
+import { SERVICE_PORTS } from '#proto/service-ports.ts';
 import { OFF_MAX_US } from './moments.ts';
-import { hasNoFlags, isRefusal } from './presumed-flags.ts';
+import { hasNoFlags, isRefusal, USER_PORT_FROM } from './presumed-flags.ts';
 import { asks, type FlowRecord, has } from './record.ts';
 
 const TCP = 6;
@@ -20,22 +21,30 @@ const isPing = ({ protocol, icmpType }: FlowRecord): boolean => isEchoRequest(pr
 
 /**
  * Whether `one` opened the conversation. Times often cannot decide this: many responses arrive within the same millisecond, and later
- * records of a long connection lack its start. The initiator is then the side that sends to the lower port.
+ * records of a long connection lack its start. The initiator is then the side that sends to a known service, or to the lower port.
  */
 export const isInitiator = (one: FlowRecord, other: FlowRecord, skewUs: number): boolean => {
-  if (hasNoFlags(one) && isRefusal(one, other) !== isRefusal(other, one))
-    return isRefusal(one, other);
+  if (hasNoFlags(one) && isRefusal(one, other, skewUs) !== isRefusal(other, one, skewUs))
+    return isRefusal(one, other, skewUs);
   if (one.protocol === TCP) {
     if (asks(one) !== asks(other)) return asks(one);
     if (has(one, TCP_FLAG.syn) !== has(other, TCP_FLAG.syn)) return has(one, TCP_FLAG.syn);
   }
   if (isPing(one) !== isPing(other)) return isPing(one);
-  // Without flags, any record may be from mid-connection. If both ports are high, times are still the better evidence.
-  const areBothHigh = Math.min(one.sourcePort, one.destinationPort) >= CLIENT_PORT_FROM;
+  // Without flags, any record may be from mid-connection. If both ports are of one range, times are still the better evidence.
+  const lower = Math.min(one.sourcePort, one.destinationPort);
+  const higher = Math.max(one.sourcePort, one.destinationPort);
+  const areAlike =
+    lower >= CLIENT_PORT_FROM || (lower >= USER_PORT_FROM && higher < CLIENT_PORT_FROM);
+  const hasService =
+    one.protocol === TCP && areAlike && SERVICE_PORTS.has(lower) !== SERVICE_PORTS.has(higher);
   const isMiddle =
-    one.protocol === TCP && !has(one, TCP_FLAG.syn) && !(areBothHigh && hasNoFlags(one));
+    one.protocol === TCP &&
+    !has(one, TCP_FLAG.syn) &&
+    !(areAlike && !hasService && hasNoFlags(one));
   if (!isMiddle && Math.abs(one.firstUs - other.firstUs) > skewUs)
     return one.firstUs < other.firstUs;
+  if (hasService) return SERVICE_PORTS.has(one.destinationPort);
   return one.destinationPort <= other.destinationPort;
 };
 

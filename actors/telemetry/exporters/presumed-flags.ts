@@ -4,11 +4,14 @@
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, isV4, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
+import { SERVICE_PORTS } from '#proto/service-ports.ts';
 import type { Sight } from './domain.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES } from './headers.ts';
 import { asks, type FlowRecord, has, NOTHING_SENT, type Way } from './record.ts';
 
 const TCP = 6;
+/** NAT gateways and old systems give clients any port from here up. */
+export const USER_PORT_FROM = 1_024;
 const { syn: SYN, ack: ACK, psh: PSH, rst: RST } = TCP_FLAG;
 
 export const hasNoFlags = ({ protocol, forward, backward }: FlowRecord): boolean =>
@@ -42,10 +45,11 @@ const isRefused = (asked: Sizes, answer: Sizes): boolean =>
 
 /**
  * Whether `answer` is a reset of `asked`; each record has one direction. A server that answers a forged SYN without options looks the
- * same with the endpoints swapped, so `asked` must come from a client port.
+ * same with the endpoints swapped, so `asked` must come from a client port, or begin first by more than `skewUs`.
  */
-export const isRefusal = (asked: FlowRecord, answer: FlowRecord): boolean =>
-  asked.sourcePort >= CLIENT_PORT_FROM &&
+export const isRefusal = (asked: FlowRecord, answer: FlowRecord, skewUs: number): boolean =>
+  (asked.sourcePort >= CLIENT_PORT_FROM ||
+    (asked.sourcePort >= USER_PORT_FROM && answer.firstUs - asked.firstUs > skewUs)) &&
   isRefused(sizesOf(asked, asked.forward), sizesOf(answer, answer.forward));
 
 type Flags = readonly [forward: number, backward: number];
@@ -66,6 +70,9 @@ const flagsOfUnanswered = ({ sourcePort, destinationPort }: FlowRecord, there: S
     return SYN | rest;
   // Servers reset clients that are idle, and repeat their last segment to those that are gone.
   if (sourcePort < CLIENT_PORT_FROM && destinationPort >= CLIENT_PORT_FROM) return rest;
+  const isFromService = SERVICE_PORTS.has(sourcePort) && !SERVICE_PORTS.has(destinationPort);
+  if (isFromService && destinationPort >= USER_PORT_FROM && areAll(there, TCP_HEADER_BYTES.least))
+    return rest;
   // Many identical segments are the acknowledgements of a download, unless they have the options of a SYN.
   const isPlain = areAll(there, TCP_HEADER_BYTES.least) || areAll(there, TCP_HEADER_BYTES.usual);
   if (isPlain && there.packets > SEGMENT_REPEATS_MAX) return rest;
