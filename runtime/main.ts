@@ -15,13 +15,15 @@ if (launched && process.channel !== undefined) {
   process.channel?.unref();
 }
 
-const out = standardOutput();
 // EPIPE means that the reader has closed the pipe, as in `node runtime tree | head`. That is not a failure.
-out.on('error', (fault: NodeJS.ErrnoException) => {
+const onOutputError = (fault: NodeJS.ErrnoException): void => {
   if (fault.code === 'EPIPE') process.exit(0);
   process.stderr.write(`error: standard output cannot be written (${fault.code})\n`);
   process.exit(1);
-});
+};
+const out = standardOutput();
+// What actors print still goes through Node's own stream.
+for (const stream of new Set([out, process.stdout])) stream.on('error', onOutputError);
 
 // Map the stack of a fatal error to source lines, as is done for the crash of an actor.
 process.on('uncaughtExceptionMonitor', (fault) => {

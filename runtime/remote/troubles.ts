@@ -50,7 +50,7 @@ const DIAL_CAUSES: { readonly [code: string]: string } = {
 };
 
 const handshakeText = (why: string): string =>
-  `the handshake fails (${why}); the other node may not know this node's key or have too many files open, or the port belongs to another program or to a proxy whose node is down`;
+  `the handshake fails (${why}); the other node may not know this node's key, it may have too many files open, or the port belongs to another program or to a proxy whose node is down`;
 
 const SINCE = {
   start: 'yet',
