@@ -119,7 +119,8 @@ const parseQuad = (text: string): number[] | undefined => {
   return octets.length === 4 ? octets : undefined;
 };
 
-const mapped = (quad: readonly number[]): Address => {
+/** The IPv4 address with these four bytes. */
+export const mapped = (quad: ArrayLike<number>): Address => {
   const address = new Uint8Array(ADDRESS_BYTES);
   address[10] = 0xff;
   address[11] = 0xff;

@@ -150,6 +150,9 @@ const RECOUNTED_AFTER_S = 3_600;
 const hasLeft = (host: Host | undefined, nowS: number): boolean =>
   host === undefined || nowS - (host.seenS ?? nowS) > MARK_LASTS_S;
 
+const presentIn = (audience: readonly string[], known: Hosts['known'], nowS: number): number =>
+  audience.filter((key) => !hasLeft(peek(known, key), nowS)).length;
+
 /** Guests and reassigned addresses add up over months, and would make a service rare that all remaining hosts use. */
 const isPopularNow = (hosts: Hosts, audience: readonly string[]): boolean => {
   const { known, clock } = hosts;
@@ -159,7 +162,7 @@ const isPopularNow = (hosts: Hosts, audience: readonly string[]): boolean => {
   }
   const rareMax = rareMaxOf(sizeOf(known) - hosts.departed.count);
   if (audience.length <= rareMax) return false;
-  return audience.filter((key) => !hasLeft(peek(known, key), nowS)).length > rareMax;
+  return presentIn(audience, known, nowS) > rareMax;
 };
 
 /** Records that the host contacts `place`, and returns whether hardly any other host does. */
@@ -179,12 +182,12 @@ export const isPopularAmongOutbound = (
   place: string,
 ): boolean => {
   const nowS = watchedNow(clock);
-  const visitors = (peek(audiences, place) ?? []).filter((key) => !hasLeft(peek(known, key), nowS));
+  const visitors = presentIn(peek(audiences, place) ?? [], known, nowS);
   let outbound = 0;
   return known.values.every((host) => {
     // Only an external contact sets the hour.
     if (host.hour !== 0 && !hasLeft(host, nowS)) outbound += 1;
-    return visitors.length > rareMaxOf(outbound);
+    return visitors > rareMaxOf(outbound);
   });
 };
 

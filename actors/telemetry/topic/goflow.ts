@@ -1,6 +1,6 @@
 /** The records that the collector GoFlow2 (version 2) writes for NetFlow, IPFIX and sFlow. Each is one direction of a flow. */
 
-import { formatIp, isIcmp, isV4, parseIp } from '#proto/ip.ts';
+import { formatIp, isIcmp, isV4, mapped, parseIp } from '#proto/ip.ts';
 import { ipHeaderBytes } from '../exporters/headers.ts';
 import { ADDRESSES_BYTES, type FlowRecord, recordOf } from '../exporters/record.ts';
 import { type Fields, microsecondsOf, numberOf, protocolOf, quoted } from '../logs/format.ts';
@@ -42,10 +42,8 @@ const timeOf = (ns: unknown): number => numberOf(ns) / 1e3 || microsecondsOf(ns)
 const addressOf = (value: unknown): Uint8Array | undefined => {
   if (typeof value === 'string') return parseIp(value);
   if (!(value instanceof Uint8Array)) return undefined;
-  if (value.length !== 4) return value.length === 16 ? value : undefined;
-  const mapped = new Uint8Array(16).fill(0xff, 10, 12);
-  mapped.set(value, 12);
-  return mapped;
+  if (value.length === 4) return mapped(value);
+  return value.length === 16 ? value : undefined;
 };
 
 const endsOf = ({ src_addr, dst_addr }: Fields): Uint8Array | undefined => {
