@@ -11,7 +11,7 @@ import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { LATE_MAX_S } from '#proto/late-flows.ts';
-import { sizeOf } from '#proto/lru.ts';
+import { peek, sizeOf } from '#proto/lru.ts';
 import { isWithin, watchedAt } from './clock.ts';
 import { type Contact, isCoded, isOpen } from './contact.ts';
 import { type Host, type Hosts, isRare, suspect } from './hosts.ts';
@@ -171,8 +171,12 @@ const hiddenRhythmOf = ({ atS }: Series): Spread | undefined => {
 /** Programs vary their timers by about a tenth either way, so that their installations do not all call at once. */
 const TIMER_SPREAD_MAX = 0.1;
 
-const isSameSize = (some: readonly number[], others: readonly number[]): boolean =>
-  Math.abs(medianOf(some) - medianOf(others)) <= HIDDEN_SIZE_SPREAD_MAX * medianOf(some);
+const isSameSize = (some: readonly number[], others: readonly number[], share: number): boolean =>
+  Math.abs(medianOf(some) - medianOf(others)) <= share * medianOf(some);
+
+const hasSameSizes = (one: Series, other: Series, share: number): boolean =>
+  isSameSize(one.upBytes, other.upBytes, share) &&
+  isSameSize(one.downBytes, other.downBytes, share);
 
 /**
  * Whether the series and the host's equal calls to other addresses follow one timer. A program that polls a name with several
@@ -188,9 +192,7 @@ const isPartOfPolling = (
   const alike = settled.values.filter((other, slot) => {
     const key = settled.keys[slot]!;
     if (!key.startsWith(source) || key.slice(portAt) !== port) return false;
-    return (
-      isSameSize(series.upBytes, other.upBytes) && isSameSize(series.downBytes, other.downBytes)
-    );
+    return hasSameSizes(series, other, HIDDEN_SIZE_SPREAD_MAX);
   });
   // Each series keeps only its newest calls, so older ones would have holes between them.
   const atS = alike.flatMap((one) => one.atS).sort((a, b) => a - b);
@@ -300,6 +302,26 @@ const isNewAt = (host: Host, key: string, series: Series, gapS: number): boolean
   return isLate && host.routines?.has(key) !== true;
 };
 
+/** Whether the same calls were a routine of another address and ended there before they began here, as when DHCP moves a machine. */
+const isHandedOver = (
+  { settled }: Kept<Series>,
+  { audiences, known }: Hosts,
+  series: Series,
+  gapS: number,
+  { target, toPort }: Contact,
+): boolean =>
+  (peek(audiences, target) ?? []).some((source) => {
+    const key = `${source}${target}${toPort}`;
+    const earlier = peek(settled, key);
+    if (earlier === undefined || peek(known, source)?.routines?.has(key) !== true) return false;
+    if (earlier.atS.at(-1)! >= series.sinceS) return false;
+    const earlierGapS = (rhythmOf(earlier) ?? hiddenRhythmOf(earlier))?.median ?? 0;
+    return (
+      Math.abs(earlierGapS - gapS) <= GAP_SPREAD_MAX * gapS &&
+      hasSameSizes(series, earlier, SIZE_SPREAD_MAX)
+    );
+  });
+
 /** Adds the contact to its series. Returns the series' statistics if it looks like beaconing and no exemption applies. */
 export const listen = (
   callbacks: Callbacks,
@@ -322,7 +344,9 @@ export const listen = (
   settleAt(callbacks.series, key);
   const { median: gapS, share: gapSpread } = rhythm;
   const isExcused = isMonitor(host, key, series, gapS, contact.beganS) || !rare;
-  const isNew = isNewAt(host, key, series, gapS);
+  const isNew =
+    isNewAt(host, key, series, gapS) &&
+    !(rare && isHandedOver(callbacks.series, hosts, series, gapS, contact));
   if (!isNew) noteRoutine(host, key, rare);
   if (isExcused || !(gapS <= OFTEN_S || isNew)) return undefined;
   const isForNews = gapS >= NEWS_GAP_MIN_S && gapSpread <= CLOCK_SPREAD_MAX;

@@ -121,7 +121,7 @@ export const noteRole = (host: Host, role: Role): void => {
 const AUDIENCE_MAX = 32;
 /** A peer is popular if more than this share of all hosts, and more than POPULAR_FROM hosts, contact it. */
 const POPULAR_SHARE = 0.1;
-const POPULAR_FROM = 2;
+export const POPULAR_FROM = 2;
 
 const rareMaxOf = (hostCount: number): number =>
   Math.min(Math.max(POPULAR_FROM, POPULAR_SHARE * hostCount), AUDIENCE_MAX - 1);

@@ -3,14 +3,24 @@
  * day, when its nightly backups are part of its history. Uploads to a network that other local hosts also use count as a shared
  * service.
  */
+import { peek } from '#proto/lru.ts';
 import { watchedAt } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
-import { type Host, type Hosts, isPopularAmongOutbound, isRare } from './hosts.ts';
+import { type Host, type Hosts, isPopularAmongOutbound, isRare, POPULAR_FROM } from './hosts.ts';
 import { favourAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
 /** The payload between a host and an external network, in the current and the previous hour. */
-type Exchange = { hour: number; up: number; down: number; upBefore: number; downBefore: number };
+type Exchange = {
+  hour: number;
+  up: number;
+  down: number;
+  upBefore: number;
+  downBefore: number;
+  /** The first hour in which the host uploaded a megabyte there. */
+  uploadedHour?: number;
+  isReported?: boolean;
+};
 
 export type Uploads = { readonly exchanges: Kept<Exchange> };
 export const newUploads = (pairsMax: number): Uploads => ({ exchanges: newKept(pairsMax) });
@@ -45,6 +55,23 @@ const pass = (host: Host, hour: number): void => {
   host.hour = hour;
 };
 
+/** An intruder who uploads from several hosts in one night must not make the destination look established. */
+const ESTABLISHED_HOURS = 12;
+
+/** Whether several other hosts have long uploaded to the network. A team's file service is no rarer for the guests who only browse. */
+const isSharedStore = (
+  { settled }: Kept<Exchange>,
+  { audiences }: Hosts,
+  network: string,
+  own: Exchange,
+): boolean =>
+  (peek(audiences, network) ?? []).filter((source) => {
+    const other = peek(settled, `${source}${network}`);
+    if (other === own || other?.uploadedHour === undefined || other.isReported === true)
+      return false;
+    return own.hour - other.uploadedHour >= ESTABLISHED_HOURS;
+  }).length > POPULAR_FROM;
+
 export type Upload = {
   readonly upBytes: number;
   readonly downBytes: number;
@@ -71,8 +98,11 @@ export const weigh = (
   turnTo(exchange, hour);
   exchange.up += contact.upBytes;
   exchange.down += contact.downBytes;
-  if (exchange.up >= REMEMBERED_BYTES) settleAt(exchanges, key);
-  else if (rare && exchange.up > DIRECTION_TIMES * exchange.down) favourAt(exchanges, key);
+  const isUpload = exchange.up > DIRECTION_TIMES * exchange.down;
+  if (exchange.up >= REMEMBERED_BYTES) {
+    settleAt(exchanges, key);
+    if (isUpload) exchange.uploadedHour ??= hour;
+  } else if (rare && isUpload) favourAt(exchanges, key);
   const upBytes = exchange.up + exchange.upBefore;
   const downBytes = exchange.down + exchange.downBefore;
   const { pastBytes } = host;
@@ -81,5 +111,7 @@ export const weigh = (
   }
   const isOut = upBytes >= DIRECTION_TIMES * downBytes && upBytes >= PAST_TIMES * pastBytes;
   if (!isOut || isPopularAmongOutbound(hosts, network)) return undefined;
+  if (isSharedStore(exchanges, hosts, network, exchange)) return undefined;
+  exchange.isReported = true;
   return { upBytes, downBytes, pastBytes };
 };

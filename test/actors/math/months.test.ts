@@ -236,3 +236,49 @@ test('popular services do not make a host forget its routine with a rare server'
   expect(isReported(5)).toBe(false);
   expect(isReported(35)).toBe(false);
 });
+
+test('polling that DHCP moves to the address of another machine is not new', () => {
+  const known = ['20', '21', '22'].map((n) => ({
+    atS: 0,
+    from: `10.0.0.${n}`,
+    to: '198.51.100.7',
+  }));
+  const before = (over: Partial<Flow> = {}, everyS = 600, fromS = 0) =>
+    calls(30, everyS, { from: '10.0.0.21', ...over }, fromS);
+  const found = (past: Flow[], beside: Flow[] = []) =>
+    foundAfter(
+      [...known, ...past],
+      DAY_S,
+      [...calls(25, 600), ...beside].toSorted((a, b) => a.atS - b.atS),
+    );
+  expect(found(before())).toEqual([]);
+  expect(found(before({ up: 540 }))).toEqual([]);
+  expect(found([])).toEqual(C2);
+  expect(found(before({ up: 900 }))).toEqual(C2);
+  expect(found(before({ down: 900 }))).toEqual(C2);
+  expect(found(before({}, 1_200))).toEqual(C2);
+  // The other address goes on, so this is a second machine.
+  expect(found(before(), before({}, 600, 100))).toEqual(C2);
+  // A beacon that was new at the other address stays one.
+  expect(found(before({}, 600, 20_000))).toEqual(C2);
+});
+
+test('a store that three others have long uploaded to is shared, however many guests browse', () => {
+  const everybody = many(200, (i) => ({ from: `10.0.0.${20 + i}`, to: '198.51.100.7' }));
+  const found = (count: number, over: Partial<Flow> = {}, first = 21) => {
+    const uploads = many(count, (i) => ({
+      ...UPLOAD,
+      from: `10.0.0.${first + i}`,
+      atS: 1.5 * DAY_S,
+      ...over,
+    }));
+    return foundAfter([...everybody, ...uploads], 3 * DAY_S, [{ ...UPLOAD, up: 80e6 }]);
+  };
+  expect(found(3)).toEqual([]);
+  expect(found(2)).toEqual(['data_exfil']);
+  expect(found(3, {}, 20)).toEqual(['data_exfil']);
+  expect(found(3, { atS: 2.7 * DAY_S })).toEqual(['data_exfil']);
+  expect(found(3, { down: 90e6 })).toEqual(['data_exfil']);
+  // These uploads were reported themselves.
+  expect(found(3, { up: 80e6 })).toEqual(['data_exfil']);
+});
