@@ -254,6 +254,8 @@ export type Made = {
   /** The packets of the attack that go to a host of the network. */
   readonly inbound: () => readonly LabPacket[];
   readonly allowed: Allowed | undefined;
+  /** Only inbound packets were recorded. */
+  readonly oneWay: boolean;
 };
 
 export const make = (scenario: Scenario, split: Split, variant: number): Made => {
@@ -274,6 +276,7 @@ export const make = (scenario: Scenario, split: Split, variant: number): Made =>
     attackUs,
     inbound,
     allowed: scenario.allowed?.(scene),
+    oneWay: scene.oneWay,
   };
 };
 

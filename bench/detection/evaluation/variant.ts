@@ -74,13 +74,14 @@ const preludeOf = (packets: readonly LabPacket[]): readonly LabPacket[] => {
 const exportedSteps = function* (
   packets: readonly LabPacket[],
   { sampling = 1, quirk, timeouts }: Scenario,
+  oneWay: boolean,
 ): Generator<Step, void, void> {
   const passed = timeouts === undefined ? packets : [...preludeOf(packets), ...packets];
   const exported = exportsOf(passed, sampling, timeouts)
     .flatMap((one) => (quirk === undefined ? [one] : ROUTER_QUIRKS[quirk](one)))
     .sort((a, b) => a.atUs - b.atUs);
   const flags = quirk === 'zero-flags' ? 'none' : quirk === 'first-flags' ? 'first' : 'all';
-  const sight = (): Sight => ({ both: quirk === 'nat' ? 0 : 500, one: 0, flags });
+  const sight = (): Sight => ({ both: oneWay || quirk === 'nat' ? 0 : 500, one: 0, flags });
   const routers = ['first', 'second'].map((name) => ({ name, sight: sight() }));
   const waiting = conversations(WAIT_S, exported.length + 1);
   const rows = recordWriter(BATCH_MAX);
@@ -143,11 +144,15 @@ const loggedSteps = async function* (
   }
 };
 
-export const stepsTo = (scenario: Scenario, packets: readonly LabPacket[]): Steps => {
+export const stepsTo = (
+  scenario: Scenario,
+  packets: readonly LabPacket[],
+  oneWay = false,
+): Steps => {
   const { toldBy } = scenario;
   if (toldBy === undefined) return stepsOf(packets);
   const routed = packets.filter((packet) => !isArp(packet));
-  if (toldBy === 'router') return exportedSteps(routed, scenario);
+  if (toldBy === 'router') return exportedSteps(routed, scenario, oneWay);
   // An empty log is refused.
   return routed.length > 0 ? loggedSteps(toldBy, routed) : stepsOf([]);
 };
@@ -159,8 +164,11 @@ export const judgeVariant = async (
   ml: boolean,
   ensemble: { readonly [setting: string]: unknown } = {},
 ): Promise<Judged & Pick<Made, 'inbound'>> => {
-  const { packets, attackUs, inbound, allowed } = make(scenario, split, variant);
-  const { incidents, hours, told } = await judge(stepsTo(scenario, packets), { ml, ensemble });
+  const { packets, attackUs, inbound, allowed, oneWay } = make(scenario, split, variant);
+  const { incidents, hours, told } = await judge(stepsTo(scenario, packets, oneWay), {
+    ml,
+    ensemble,
+  });
   const expected = expectedOf(scenario.class) ?? [];
   const right = incidents.filter(
     ({ threat, target }) =>
