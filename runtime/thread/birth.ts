@@ -10,7 +10,7 @@ import { poisonOf } from '../mailbox/fall.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Identity } from '../mailbox/identity.ts';
 import { Mailbox } from '../mailbox/mailbox.ts';
-import { warnOfAsync } from '../mailbox/misuse.ts';
+import { warnOfAsync, warnOfNestedShared } from '../mailbox/misuse.ts';
 import { Receipts } from '../mailbox/receipts.ts';
 import { type OutLane, Routes } from '../mailbox/routes.ts';
 import type { Directory } from '../mailbox/services.ts';
@@ -132,6 +132,7 @@ export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {
   };
   const mailbox = new Mailbox(host, who, actor, actor.core.init(config));
   warnOfAsync(host, mailbox);
+  warnOfNestedShared(host, mailbox);
   if (at === undefined) mailbox.evacuation.resume();
   if (poison !== undefined) {
     mailbox.out.readTrace(poison.header, 0);

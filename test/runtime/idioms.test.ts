@@ -52,6 +52,13 @@ test('a step that returns a new state is named', async () => {
   expect(await logged(/new state/)).toMatch(/^step of idioms/);
 });
 
+test('a shared field within another is named at the start', async () => {
+  await logged(/^unused\.answer\.deep of idioms .* use `blob`/);
+  const texts = system.seen.flatMap((event) => (event.kind === 'log' ? event.text : []));
+  const named = texts.filter((text) => text.includes('`shared`')).map((text) => text.split(' ')[0]);
+  expect(named).toEqual(['unused.maybe', 'unused.many', 'unused.answer.deep']);
+});
+
 test('a row of a database keeps its meaning', async () => {
   const row = { price: null, isPaid: null, note: null, id: '42', body: [1, -1] };
   expect(await system.ask(idioms, { kind: 'echo', ...row } as never, PATIENCE_MS)).toEqual({
