@@ -2,6 +2,7 @@
 
 import { unreachable } from '#proto/result.ts';
 import type { LogFields, LogLevel } from '#runtime/actor.ts';
+import { plainCode } from '#runtime/error-codes.ts';
 import { type RuntimeEvent, whyEscalated } from '#runtime/events.ts';
 import { inspected } from '#runtime/system/as-error.ts';
 
@@ -39,13 +40,23 @@ const ofSignal = (event: RuntimeEvent & { readonly kind: 'signal' }): LogLine =>
   }
 };
 
+/** The log shows only the message of an error, so a code that it does not mention is appended. */
+const withCode = ([name, value]: [string, unknown]): [string, unknown] => {
+  if (!(value instanceof Error)) return [name, value];
+  const code = String(plainCode(value) ?? '');
+  return [name, value.message.includes(code) ? value : `${value.message} (${code})`];
+};
+
+const withCodes = (fields: LogFields): LogFields =>
+  Object.fromEntries(Object.entries(fields).map(withCode));
+
 /** One line for each event. */
 export const logLine = (event: RuntimeEvent): LogLine => {
   switch (event.kind) {
     case 'signal':
       return ofSignal(event);
     case 'log':
-      return line(event.level, event.path, event.text, event.fields);
+      return line(event.level, event.path, event.text, withCodes(event.fields));
     case 'crash': {
       const { path, reason, kind, error, stack } = event.crash;
       if (reason === 'no-room')

@@ -5,6 +5,7 @@ import type { Err, Ok, Result } from '#proto/result.ts';
 import type { NodeSettings, SystemEvent, SystemView } from '../actor.ts';
 import type { ChildOptions } from '../child-options.ts';
 import type { Keeping } from '../durable/keeping.ts';
+import type { ErrorCodes } from '../error-codes.ts';
 import type { Crash, DeadLetter, LogLine } from '../events.ts';
 import type { Dump } from '../flight/report.ts';
 import type { StartFailure } from '../outcomes.ts';
@@ -309,7 +310,7 @@ export type ThreadEvent =
       readonly event: SystemEvent;
       readonly atMs: number;
     }
-  | LogLine
+  | (LogLine & { readonly codes?: ErrorCodes })
   | { readonly kind: 'dead'; readonly letter: DeadLetter }
   /** A message that a live trace shows. */
   | { readonly kind: 'tapped'; readonly line: TapLine };

@@ -18,6 +18,7 @@ import type { LogFields } from '../actor.ts';
 import { madeBundle } from '../bundle/folder.js';
 import { inSources } from '../bundle/stacks.ts';
 import { endpoint } from '../control/endpoint.ts';
+import { restoreCodes } from '../error-codes.ts';
 import type { Crash } from '../events.ts';
 import { entryFile, isBundled } from '../own-modules.ts';
 import { heapLimits } from '../thread/heaps.ts';
@@ -163,7 +164,11 @@ const fieldsInSources = (fields: LogFields): LogFields =>
 
 /** Maps the bundle positions in a thread's event to source lines. */
 const namingSources = (event: ThreadEvent): ThreadEvent => {
-  if (event.kind === 'log') return { ...event, fields: fieldsInSources(event.fields) };
+  if (event.kind === 'log') {
+    const { codes, ...line } = event;
+    restoreCodes(codes);
+    return { ...line, fields: fieldsInSources(line.fields) };
+  }
   if (event.kind !== 'crash' && event.kind !== 'dumped') return event;
   const { dump } = event;
   const crash = { ...event.crash, stack: inSources(event.crash.stack) };

@@ -6,6 +6,7 @@ import { unixMs } from '#native/clock.ts';
 import { isDiskRefusal } from '#native/disk-refusal.ts';
 import type { LogFields, SystemEvent } from '../actor.ts';
 import { bounded } from '../control/bounded.ts';
+import { codesOf, restoreCodes } from '../error-codes.ts';
 import { type Crash, TELLS_UNHANDLED } from '../events.ts';
 import { type Dump, dumpOf } from '../flight/report.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
@@ -84,7 +85,9 @@ const FIELD_SHOWN = { depthMax: 6, entriesMax: 50, textMax: 2000, valuesMax: 500
  */
 const portable = ([name, value]: [string, unknown]): [string, unknown] => {
   try {
-    return [name, structuredClone(value)];
+    const { copy, codes } = structuredClone({ copy: value, codes: codesOf([value]) });
+    restoreCodes(codes);
+    return [name, copy];
   } catch {
     return [name, bounded(value, FIELD_SHOWN, name)];
   }
@@ -101,10 +104,14 @@ const postLine = (
   post: (event: ThreadEvent) => void,
   line: ThreadEvent & { kind: 'log' },
 ): void => {
+  const postWith = (fields: LogFields): void => {
+    const codes = codesOf(Object.values(fields));
+    post({ ...line, fields, ...(codes.size > 0 && { codes }) });
+  };
   try {
-    post(line);
+    postWith(line.fields);
   } catch {
-    post({ ...line, fields: Object.fromEntries(Object.entries(line.fields).map(portable)) });
+    postWith(Object.fromEntries(Object.entries(line.fields).map(portable)));
   }
 };
 

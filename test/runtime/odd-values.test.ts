@@ -237,3 +237,21 @@ test('a crash in an own message whose kind is a symbol is reported, and its thre
   expect(event).toMatchObject({ crash: { kind: 'Symbol(tick)', error: 'out of luck' } });
   expect(system.metrics().actors[0]).toMatchObject({ path: 'neighbour', restarts: 0 });
 });
+
+test('a logged error keeps its code, also beside a field that cannot be cloned', async () => {
+  await run(
+    'coded',
+    `const cause = Object.assign(new Error('inner'), { code: 14 });
+    const error = Object.assign(new Error('duplicate', { cause }), { code: '23505' });
+    const odd = Object.defineProperty(new Error('odd'), 'code', { get: () => JSON.parse('') });
+    fx.log('error', 'alone', { error });
+    fx.log('error', 'beside', { odd, error, retry() {} });`,
+  );
+  await until(() => linesOf('coded').length === 2);
+  for (const line of linesOf('coded')) {
+    expect(line.fields.error).toBeInstanceOf(Error);
+    expect(line.fields.error).toMatchObject({ code: '23505', cause: { code: 14 } });
+    expect(line).not.toHaveProperty('codes');
+    expect(redact(logLine(line).fields)).toMatchObject({ error: 'duplicate (23505)' });
+  }
+});
