@@ -13,10 +13,12 @@ export const TOPOLOGY_OPTIONS = {
   actors: { type: 'string' },
 } as const;
 
+const KAFKA_FORM = 'kafka:<broker>:<port>/<topic>';
+
 /** The help text for these options. */
 export const TOPOLOGY_USAGE = `  --set path=value    set anything in the tree, e.g. --set v1.replica.config.timeoutMs=2000
   --source kind:path  where traffic comes from: pcap:<file>, flows:<file>, live:<interface>, netflow:<host>:<port>,
-                      zeek:<log>, eve:<log>, dns:<log>, kafka:<broker>:<port>/<topic>, synthetic or none
+                      zeek:<log>, eve:<log>, dns:<log>, ${KAFKA_FORM}, synthetic or none
   --node name         the node of the topology that this process runs
   --actors folder     load actors from another folder than actors/`;
 
@@ -60,6 +62,7 @@ export const optionOfSource = (given: string): Result<ActorOption, string> => {
     given: `--source ${given}`,
     actor: 'telemetry',
     set: `config.source=${JSON.stringify(source)}`,
+    ...(kind === 'kafka' && { form: KAFKA_FORM }),
   });
 };
 

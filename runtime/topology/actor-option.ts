@@ -11,6 +11,8 @@ export type ActorOption = {
   readonly actor: string;
   /** The assignment, relative to the actor's path, e.g. `config.source={...}`. */
   readonly set: string;
+  /** How to write a value that has several parts. */
+  readonly form?: string;
 };
 
 type Placed = { readonly path: string; readonly at: string | undefined };
@@ -49,4 +51,16 @@ export const settingOfOption = (
   if (path.ok) return ok(flagSettings([`${path.value}.${set}`], given).settings[0]!);
   const at = { origin: 'option', source: given, line: 0, column: 0 } as const;
   return err({ at, path: '', message: path.error });
+};
+
+/** Adds the form to the first problem with the option's value. That is not checked earlier, because `--set` may complete it. */
+export const withForm = (
+  problems: readonly Problem[],
+  option: ActorOption | undefined,
+): readonly Problem[] => {
+  if (option?.form === undefined) return problems;
+  const first = problems.find(({ at, path }) => at.origin === 'option' && path !== '');
+  return problems.map((one) =>
+    one === first ? { ...one, message: `${one.message}; write ${option.form}` } : one,
+  );
 };

@@ -10,7 +10,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { textOf } from '#proto/text.ts';
 import { membersOf } from '#runtime/pool-spec.ts';
 import { hostOf } from '#runtime/system/directory.ts';
-import { type ActorOption, settingOfOption } from './actor-option.ts';
+import { type ActorOption, settingOfOption, withForm } from './actor-option.ts';
 import { ACTORS_ROOT, type KnownActor, loadActor } from './actors.ts';
 import { checkActors, checkLines, checkPhases, problemsAt } from './checks.ts';
 import { checkDeciders } from './deciders.ts';
@@ -207,7 +207,8 @@ export const loadText = async (
   found.push(...inSections, ...checkLines(tree));
   found.push(...checkPhases(tree, sections.node.shutdown));
   const checked = checkLine(tree, actors, found);
-  if (checked?.kind !== 'group' || found.length > 0) return err(sortProblems(found));
+  if (checked?.kind !== 'group' || found.length > 0)
+    return err(withForm(sortProblems(found), options.option));
   const places = checkPlaces(checked, document, sections);
   const absolute = path.resolve(options.cwd ?? process.cwd(), file);
   places.push(...(await checkMailboxes(checked, document)));

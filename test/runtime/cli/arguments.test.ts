@@ -2,6 +2,8 @@ import { expect, test } from 'vitest';
 import { readArguments, readDuration, takeOutput } from '#runtime/cli/arguments.ts';
 import { optionOfSource } from '#runtime/cli/options.ts';
 import { pressCounter } from '#runtime/cli/stop-signals.ts';
+import { commandLine } from '#test/kit/node/command-line.ts';
+import { ROOT } from '#test/kit/node/processes.ts';
 
 const kinds = { set: { type: 'string', multiple: true }, for: { type: 'string' } } as const;
 
@@ -98,6 +100,23 @@ test('--source kind:path replaces the whole source', () => {
   for (const wrong of [':x', 'capture.pcap', 'eth0']) {
     expect(sourceOf(wrong)).toContain('pcap:capture.pcap.gz or live:eth0');
   }
+});
+
+const checkSource = (...words: string[]) =>
+  commandLine('check', `${ROOT}/config/local.yaml`, '--source', ...words);
+
+test.for(['kafka', 'kafka:flows', 'kafka:localhost:9092', 'kafka:localhost/flows'])(
+  'the refusal of --source %s shows the form once',
+  async (source) => {
+    const { code, err } = await checkSource(source);
+    expect(err.match(/write kafka:<broker>:<port>\/<topic>/g)).toHaveLength(1);
+    expect(code).toBe(78);
+  },
+);
+
+test('--set may supply what --source leaves out', async () => {
+  const topic = 'detection.telemetry.config.source.topic=flows';
+  expect(await checkSource('kafka:localhost:9092', '--set', topic)).toMatchObject({ code: 0 });
 });
 
 test('presses within half a second count once; the second press forces', () => {
