@@ -62,5 +62,6 @@ export const isMirrorFault = (name: string): name is MirrorFault =>
 
 export const mirrored = (scenario: Scenario, fault: MirrorFault): Scenario => ({
   ...scenario,
+  oneWay: fault === 'in' || fault === 'out',
   heard: (scene) => recorded(scene).flatMap((one, i) => MIRROR_FAULTS[fault](scene, one, i)),
 });

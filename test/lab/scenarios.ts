@@ -50,6 +50,8 @@ export type Scenario = {
   readonly make: (scene: Scene) => void;
   /** What the sensor hears of the scene, where its mirror port is faulty. */
   readonly heard?: (scene: Scene) => readonly LabPacket[];
+  /** `heard` keeps only one direction. */
+  readonly oneWay?: boolean;
   /** The sensor gets no packets, but the flows that a router tells of them, the logs that a model of Zeek or Suricata writes, or that of Suricata itself. */
   readonly toldBy?: 'router' | 'zeek' | 'eve' | 'suricata' | undefined;
   /** That router looks at one packet of so many. */
@@ -254,7 +256,7 @@ export type Made = {
   /** The packets of the attack that go to a host of the network. */
   readonly inbound: () => readonly LabPacket[];
   readonly allowed: Allowed | undefined;
-  /** Only inbound packets were recorded. */
+  /** Only one direction was recorded. */
   readonly oneWay: boolean;
 };
 
@@ -276,7 +278,7 @@ export const make = (scenario: Scenario, split: Split, variant: number): Made =>
     attackUs,
     inbound,
     allowed: scenario.allowed?.(scene),
-    oneWay: scene.oneWay,
+    oneWay: scene.oneWay || scenario.oneWay === true,
   };
 };
 
