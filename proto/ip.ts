@@ -204,6 +204,8 @@ export const PORT_MAX = 65_535;
 
 /** The start of the ephemeral port range. */
 export const CLIENT_PORT_FROM = 32_768;
+/** Lower ports belong to well-known services (RFC 6335, 6). NAT gateways and old systems give clients any port from here up. */
+export const USER_PORT_FROM = 1_024;
 
 /** How often TCP sends a segment before giving up. More segments with ACK indicate one direction of a working stream. */
 export const SEGMENT_REPEATS_MAX = 6;

@@ -5,7 +5,7 @@
 import { hidesOpenConnections, isOfLog } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM, isIcmp, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, isIcmp, SEGMENT_REPEATS_MAX, USER_PORT_FROM } from '#proto/ip.ts';
 import { WEB_PORTS } from '#proto/service-ports.ts';
 import { readControl, type Segment } from './segment.ts';
 import { hashAddress } from './sketch.ts';
@@ -23,6 +23,10 @@ export type Facts = {
   /** The initiator's packets in its busiest second, estimated by the mean. */
   readonly perSecond: number;
   readonly seconds: number;
+  /** The initiator's packets in the whole flow. */
+  readonly sentPackets: number;
+  /** It is unknown whether there was a response. */
+  readonly isOneWay: boolean;
   readonly isExported: boolean;
   readonly isLogged: boolean;
   /** The flow comes from a log or an exporter with long timeouts, which do not report connections that are still open. */
@@ -98,6 +102,14 @@ const secondsOf = (at: (feature: number) => number, marks: number): number => {
   );
 };
 
+/** An empty datagram asks nothing of a well-known service, so it fails whatever comes back. Keep-alives go to higher ports. */
+const isEmptyProbe = (at: (feature: number) => number, marks: number): boolean =>
+  (marks & (FLOW_MARK.exported | FLOW_MARK.sampled)) === FLOW_MARK.exported &&
+  at(F.protocol) === UDP &&
+  at(F.totlen_fwd_pkts) === 0 &&
+  at(F.dst_port) > 0 &&
+  at(F.dst_port) < USER_PORT_FROM;
+
 /** Row `row` of `columns` (FLOW records), with its vector. */
 export const factsOf = (columns: DataView, row: number, vectors: Float32Array): Facts => {
   const from = row * FEATURE_COUNT;
@@ -116,7 +128,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const begun = at(F.syn_flag_cnt) > 0 && strays === 0;
   // In a one-way flow, a client that sent no ACK has failed, and a client that sent one has a connection.
   const isOneWay = (marks & FLOW_MARK.oneWay) !== 0;
-  const gaveUp = isOneWay && begun && at(F.ack_flag_cnt) === 0;
+  const gaveUp = isOneWay && ((begun && at(F.ack_flag_cnt) === 0) || isEmptyProbe(at, marks));
   const isLogged = isOfLog(columns, row);
   // Suricata reports no SYN for a connection whose client it does not see.
   const goesOn = at(F.ack_flag_cnt) > 0 && (begun || forward > SEGMENT_REPEATS_MAX);
@@ -146,6 +158,8 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     payloadBytes: known(foreBytes) * share,
     perSecond,
     seconds,
+    sentPackets: forward,
+    isOneWay,
     isExported,
     isLogged,
     isOpenUntold: hidesOpenConnections(columns, row),

@@ -26,7 +26,7 @@ import { type Host, LENGTH_CLASSES, notePeer } from './host.ts';
 import { failedSessions } from './logins.ts';
 import { isGroup } from './observe.ts';
 import { silenceWeight, watchLoggedBorder } from './one-way.ts';
-import { countPartial, creditSender } from './partial-flows.ts';
+import { countPartial, creditSender, presumedReflection } from './partial-flows.ts';
 import { countPresumedRequests, presumedRequestsOf } from './presumed-requests.ts';
 import { expectReports, unexpectedOf } from './reports.ts';
 import { followRoutine } from './routines.ts';
@@ -158,7 +158,9 @@ const verdictOf = (
   const isReflected = unasked > 0 && isReflection(windows) && !isSought(windows, columns);
   return {
     unasked,
-    reflected: isReflected ? silenceWeight(windows.border, windows.segment, columns) : 0,
+    reflected: isReflected
+      ? silenceWeight(windows.border, windows.segment, columns)
+      : presumedReflection(windows, columns, facts),
     isRetry: isWaiting && isServed(windows, turn, destinationHash, destinationPort),
     failedLogins: failedSessions(windows, columns, turn),
     requests,
@@ -249,7 +251,8 @@ export const observeFlow = (
   countPartial(windows, columns, row, target);
   count(windows, target, facts, verdict);
   if (beginner !== undefined) countBot(windows, columns, beginner, target, turn);
-  if (facts.isExported) weighFlood(target, p, Math.max(verdict.unasked, facts.syn));
+  const unasked = facts.isOneWay && verdict.reflected > 0 ? facts.perSecond : verdict.unasked;
+  if (facts.isExported) weighFlood(target, p, Math.max(unasked, facts.syn));
   countPeer(target, columns, p.sourceAt, p.sourceHash, p.second);
   burst(windows, target);
 };

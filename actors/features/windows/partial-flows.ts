@@ -7,12 +7,15 @@
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';
 import { C, plus } from './counters.ts';
+import { isReflection } from './failures.ts';
+import type { Facts } from './flow-facts.ts';
 import type { Host } from './host.ts';
 import { ASKED_BY_ALL } from './one-way.ts';
 import { open, type Windows } from './windows.ts';
 
 const TCP = 6;
 const UDP = 17;
+const DNS = 53;
 const HTTP3 = 443;
 
 /** A client sends at least three more packets per SYN. They offset only half each, so that busy clients do not hide a flood. */
@@ -62,4 +65,27 @@ export const creditSender = (windows: Windows, view: DataView, row: number): voi
   if (protocol !== UDP || share === 0) return;
   const sender = open(windows, 'destination', sourceHash, view, sourceAt);
   if (sender !== undefined) plus(sender, C.unansweredUdp, share * SENT_WEIGHT);
+};
+
+/** Many large datagrams also come from these reflector ports on request: TFTP, SNMP, IPsec, CoAP, media and games. */
+const BULK_PORTS: ReadonlySet<number> = new Set([69, 161, 500, 4500, 5683, 10001, 27015]);
+const REFLECTED_BYTES_MIN = 256;
+/** A resolver gets large responses too, but it takes a new port for each query. */
+const REFLECTED_DNS = { bytesMin: 1_000, packetsMin: 8 } as const;
+/** Any stream may come from a reflector's port by chance, so it takes ten flows to make a flood. */
+const REFLECTED_PER_FLOW_MAX = 10;
+
+/**
+ * The weight of the current flow as reflected traffic, 0..1, if its request may be unreported. A few hundred reflectors that send to
+ * one port fill any link with only a few hundred flows.
+ */
+export const presumedReflection = (windows: Windows, view: DataView, facts: Facts): number => {
+  if (!facts.isOneWay || !facts.isExported || !isReflection(windows)) return 0;
+  const { sourcePort, payloadBytes } = windows.segment;
+  if (BULK_PORTS.has(sourcePort) || isOneHouse(windows.segment, view)) return 0;
+  const isAmplified =
+    sourcePort === DNS
+      ? payloadBytes >= REFLECTED_DNS.bytesMin && facts.sentPackets >= REFLECTED_DNS.packetsMin
+      : payloadBytes >= (ASKED_BY_ALL.has(sourcePort) ? AMPLIFIED_BYTES_MIN : REFLECTED_BYTES_MIN);
+  return isAmplified ? Math.min(1, REFLECTED_PER_FLOW_MAX / facts.perSecond) : 0;
 };
