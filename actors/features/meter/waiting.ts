@@ -6,6 +6,7 @@ import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { PACKET, PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { NON_WEB_PORTS } from '#proto/service-ports.ts';
+import { resentOf } from './resent.ts';
 import { S, totalOf } from './state.ts';
 
 const { offset: P } = PACKET;
@@ -168,9 +169,20 @@ export const leavesUnsent = (
   view.getUint32(at + P.tcpSequence, true) === slab[base + S.requestEnd]! >>> 0 &&
   isLate(slab, base, slab[base + S.lastUs]!);
 
+/**
+ * Whether this later part of a connection has no payload but keep-alives. Those of Windows repeat one byte (RFC 9293, 3.8.4), whereas
+ * a slow request has to add new ones.
+ */
+const isKeptAlive = (slab: Float64Array, base: number): boolean =>
+  slab[base + S.syn] === 0 &&
+  slab[base + S.fwdPsh] === 0 &&
+  totalOf(slab, base + S.bwdLength) === 0 &&
+  totalOf(slab, base + S.fwdLength) - resentOf(slab, base, true) === 1;
+
 /** The CONTEXT bits of a finished flow. If its SYN is missing, the first request may have been seen only in part. */
 export const pausesOf = (slab: Float64Array, base: number): number => {
   const state = slab[base + S.request]!;
+  if ((state & REQUEST.full) === 0 && isKeptAlive(slab, base)) return CONTEXT.waited;
   if ((state & STALLING) !== 0) return CONTEXT.stalled;
   if (slab[base + S.syn] === 0 && (state & REQUEST.begun) === 0) return 0;
   const isUnanswered =
