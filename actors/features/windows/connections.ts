@@ -223,6 +223,30 @@ const isReopened = (table: Connections, at: number, p: Segment, source: number):
   return (table.words[at + E.initiator]! | 0) !== source && isForeign(table, at, p.sequence);
 };
 
+/** Whether `p` continues an idle TCP connection. Somebody who spoofs its addresses does not know the responder's sequence number. */
+const isAwakening = (table: Connections, at: number, p: Segment, source: number): boolean => {
+  const { words } = table;
+  const state = words[at + E.state];
+  if (state !== STATE.complete && state !== STATE.midstream) return false;
+  if ((p.tcpFlags & syn) !== 0 || words[at + E.answerNext] === 0) return false;
+  const fromInitiator = (words[at + E.initiator]! | 0) === source;
+  return !isForeign(table, at, fromInitiator ? p.acknowledgement : p.sequence);
+};
+
+/** Begins an idle connection again in midstream. Its first segment is no stray, because a whole pool may close or wake at once. */
+const awaken = (table: Connections, at: number, p: Segment, source: number): Turn => {
+  const { turn, words } = table;
+  const initiator = words[at + E.initiator]! | 0;
+  const answerNext = words[at + E.answerNext]!;
+  begin(table, at, table.prints[at / ENTRY_WORDS]!, p, initiator, initiator);
+  words[at + E.state] = (p.tcpFlags & rst) === 0 ? STATE.midstream : STATE.closed;
+  turn.fromInitiator = initiator === source;
+  words[at + E.answerNext] = turn.fromInitiator ? answerNext : p.sequence + p.payloadBytes;
+  turn.stray = turn.began = turn.attempt = false;
+  turn.settled = turn.isAwakened = true;
+  return turn;
+};
+
 /** Follows one packet; the returned turn is valid until the next call. */
 export const follow = (table: Connections, p: Segment): Turn => {
   const { turn } = table;
@@ -239,6 +263,8 @@ export const follow = (table: Connections, p: Segment): Turn => {
   turn.at = at;
   const state = table.words[at + E.state];
   const idle = p.second - newestSecondOf(table.words, at);
+  if (known && idle > IDLE_MAX_S && isAwakening(table, at, p, source))
+    return awaken(table, at, p, source);
   if (!known || idle > IDLE_MAX_S || isReopened(table, at, p, source)) {
     const lightest = known ? keptWeightOf(table, at, p) : 0;
     begin(table, at, print, p, source, destination);

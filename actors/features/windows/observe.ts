@@ -348,7 +348,7 @@ const converse = (
   }
   if (p.intrusion > 0) heedIntrusion(windows, view, p.intrusion, turn, sender, receiver);
   else if (windows.exposed.size > 0) heedCallout(windows, turn);
-  if (turn.settled || turn.isLateSyn) takeBack(windows, view, receiver, turn);
+  if ((turn.settled && !turn.isAwakened) || turn.isLateSyn) takeBack(windows, view, receiver, turn);
   if (p.protocol === UDP && p.destinationPort === DHCP_SERVER) onDhcp(windows, view, row, turn);
   if (!turn.isLateSyn) return;
   recallSynAck(windows.connections, p, turn);

@@ -34,6 +34,8 @@ export type Turn = {
   settled: boolean;
   /** Qualifies `settled`: the earlier stray came from the same side as this packet. */
   again: boolean;
+  /** Qualifies `settled`: the packet itself continues a connection that was idle for long, so there was no stray. */
+  isAwakened: boolean;
   /** The initiator went on although no answer was seen. */
   engaged: boolean;
   /** The answer was seen only after the initiator had acknowledged it. */
@@ -125,6 +127,7 @@ export const newTurn = (): Turn => ({
   stray: false,
   settled: false,
   again: false,
+  isAwakened: false,
   engaged: false,
   isOvertaken: false,
   isLateSyn: false,
@@ -169,7 +172,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.refused = turn.closed = turn.probed = turn.unanswered = turn.isOvertaken = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
   turn.stalled = turn.resumed = turn.gaveUp = turn.isHttp2 = false;
-  turn.isSwollen = turn.withdrawn = turn.isRoutine = false;
+  turn.isSwollen = turn.withdrawn = turn.isRoutine = turn.isAwakened = false;
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
