@@ -192,8 +192,14 @@ const PAGE_BYTES_MIN = 1_024;
 /** If a client makes real use of a port, only one in this many of its failed attempts at that port counts. */
 const OF_USE_KEPT = 4;
 
+/** An open connection is looked at only up to this size, so that a download does not pay for it with every packet. */
+const EARLY_BYTES_MAX = 16_384;
+
+/** A browser closes its connections only after minutes, so open ones count too. */
 const isPage = (turn: Turn): boolean =>
-  turn.closed && turn.answerBytes >= PAGE_BYTES_MIN && isWeb(turn);
+  (turn.closed || (turn.isProven && turn.answerBytes <= EARLY_BYTES_MAX)) &&
+  turn.answerBytes >= PAGE_BYTES_MIN &&
+  isWeb(turn);
 
 /**
  * Whether the client has received pages from any server on this port within the last hour. Behind a firewall that blocks trackers, a
