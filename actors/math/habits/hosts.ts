@@ -12,6 +12,8 @@ export const MARK_LASTS_S = 8 * 86_400;
 export type Host = {
   /** When the host was first seen, in watched time, s. */
   readonly sinceS: number;
+  /** A long absence that began soon after, s. A laptop that is closed then has not shown its polling, however long it sleeps. */
+  awayS?: number;
   /** The keys of the services that the host polls frequently, each with the time of the last poll, s. */
   readonly polls: Map<string, number>;
   /** Keys of its regular calls that were not new, and whether the server is rare. Their series may be evicted while the host is away. */
@@ -86,7 +88,11 @@ const hasLapsed = (host: Host, mark: Mark, nowS: number): boolean => {
   return atS !== undefined && nowS - atS > MARK_LASTS_S;
 };
 
+const NIGHT_S = 6 * 3_600;
+
 const age = (host: Host, nowS: number): void => {
+  const { sinceS, seenS = nowS } = host;
+  if (nowS - seenS >= NIGHT_S && seenS - sinceS < NIGHT_S) host.awayS = nowS - seenS;
   host.seenS = nowS;
   if (host.answersNames && hasLapsed(host, 'answersNames', nowS)) host.answersNames = false;
   if (host.isCalled === true && hasLapsed(host, 'isCalled', nowS)) host.isCalled = false;

@@ -238,11 +238,9 @@ test('popular services do not make a host forget its routine with a rare server'
 });
 
 test('polling that DHCP moves to the address of another machine is not new', () => {
-  const known = ['20', '21', '22'].map((n) => ({
-    atS: 0,
-    from: `10.0.0.${n}`,
-    to: '198.51.100.7',
-  }));
+  const known = ['20', '21'].flatMap((n) =>
+    calls(2, 7_200, { from: `10.0.0.${n}`, to: '198.51.100.7' }),
+  );
   const before = (over: Partial<Flow> = {}, everyS = 600, fromS = 0) =>
     calls(30, everyS, { from: '10.0.0.21', ...over }, fromS);
   const found = (past: Flow[], beside: Flow[] = []) =>
@@ -281,4 +279,13 @@ test('a store that three others have long uploaded to is shared, however many gu
   expect(found(3, { down: 90e6 })).toEqual(['data_exfil']);
   // These uploads were reported themselves.
   expect(found(3, { up: 80e6 })).toEqual(['data_exfil']);
+});
+
+test('the polling of a laptop that slept through its first hour is not new in the morning', () => {
+  const seen = (...times: number[]) => times.map((atS) => ({ atS, to: '198.51.100.7' }));
+  expect(foundAfter(seen(0, 700), 55_000, calls(25, 1_200))).toEqual([]);
+  expect(foundAfter(seen(0, 700, 50_000), 55_000, calls(25, 1_200))).toEqual(C2);
+  expect(foundAfter(seen(0, 4_000), 55_000, calls(25, 1_200))).toEqual(C2);
+  // A device that calls once a day does not stay new.
+  expect(foundAfter(seen(0, DAY_S), 2 * DAY_S, calls(25, 1_200))).toEqual(C2);
 });
