@@ -38,6 +38,8 @@ export type Incident = {
   readonly proven: Set<string>;
   /** Source addresses that several clients were seen to share. */
   readonly shared: Set<string>;
+  /** Its first sighting had completed connections. Later windows of a flood may hold little but the server's other clients. */
+  readonly hasConnections?: boolean;
   /** Password guessing is only presumed, for example from flow sizes. */
   isPresumed?: boolean;
   /** By source, the engines that have accused it. */
@@ -117,6 +119,7 @@ export const newIncident = (number: number, { subject, vote }: Sighting): Incide
   begins: [],
   windowSightings: 0,
   proven: new Set(),
+  hasConnections: isProven(vote.threat, subject),
   shared: new Set(),
   accusers: new Map(),
   sources: new Map(),

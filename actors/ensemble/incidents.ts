@@ -127,7 +127,7 @@ const isNamed = (config: EnsembleConfig, incidents: Incidents, subject: Subject)
 
 /**
  * Each host in a flood on random ports looks like a scanner, but belongs to the known flood. A host that completes connections
- * meanwhile really is scanning, and the flood must not hide that.
+ * meanwhile really is scanning, and the flood must not hide that. Only in a flood of connections may a web scanner be one of the bots.
  */
 const isPartOfFlood = (
   config: EnsembleConfig,
@@ -138,7 +138,8 @@ const isPartOfFlood = (
   if (isProven(vote.threat, subject)) return false;
   return [`ddos|*>${subject.target}`, `dos|*>${subject.target}`].some((key) => {
     const flood = peek(open, key);
-    return flood !== undefined && gapMs(flood, subject) <= config.coolDownS * 1000;
+    if (flood === undefined || gapMs(flood, subject) > config.coolDownS * 1000) return false;
+    return flood.hasConnections === true || !isProven(flood.threat, subject);
   });
 };
 
