@@ -34,6 +34,8 @@ const REQUEST = {
   encrypted: 0x100,
   /** That addition is a stall, unless the initiator closes at once. */
   parting: 0x200,
+  /** The initiator has sent payload other than keep-alives. */
+  spoken: 0x400,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
 const STALLING = REQUEST.unfinished | REQUEST.stalled | REQUEST.full | REQUEST.parting;
@@ -71,9 +73,12 @@ const heedRequest = (
   bytes: number,
 ): void => {
   const sequence = view.getUint32(at + P.tcpSequence, true);
+  // A later flow may begin with a segment of the responder. A single byte at its start is taken for a keep-alive.
+  if (slab[base + S.fwdDataPackets] === 1 && slab[base + S.syn] === 0)
+    slab[base + S.requestEnd] = sequence + 1;
   const ahead = (sequence + bytes - slab[base + S.requestEnd]!) | 0;
   if (ahead <= 0) return;
-  const isFirst = slab[base + S.fwdDataPackets] === 1;
+  const isFirst = (slab[base + S.request]! & REQUEST.spoken) === 0;
   const timeUs = slab[base + S.lastUs]!;
   let state = slab[base + S.request]! & ~REQUEST.unfinished;
   const isNew = (state & REQUEST.pending) === 0;
@@ -89,7 +94,7 @@ const heedRequest = (
   if ((isNew && !isFirst) || ahead <= bytes) slab[base + S.requestEnd] = sequence + bytes;
   const isHeaderAlone = (view.getUint8(at + P.marks) & PACKET_MARK.parts) !== 0;
   if (isHeaderAlone || view.getUint8(at + P.unfinished) !== 0) state |= REQUEST.unfinished;
-  slab[base + S.request] = state | REQUEST.pending;
+  slab[base + S.request] = state | REQUEST.pending | REQUEST.spoken;
 };
 
 /**
@@ -170,21 +175,27 @@ export const leavesUnsent = (
   isLate(slab, base, slab[base + S.lastUs]!);
 
 /**
- * Whether this later part of a connection has no payload but keep-alives. Those of Windows repeat one byte (RFC 9293, 3.8.4), whereas
+ * Whether the flow has no payload but keep-alives. Those of Windows repeat one byte (RFC 9293, 3.8.4), whereas
  * a slow request has to add new ones.
  */
 const isKeptAlive = (slab: Float64Array, base: number): boolean =>
-  slab[base + S.syn] === 0 &&
+  (slab[base + S.request]! & REQUEST.spoken) === 0 &&
   slab[base + S.fwdPsh] === 0 &&
   totalOf(slab, base + S.bwdLength) === 0 &&
   totalOf(slab, base + S.fwdLength) - resentOf(slab, base, true) === 1;
+
+/** Whether the flow's only payload is one message of the initiator, such as a ping or an alert. A slow request would have grown. */
+const isOneMessage = (slab: Float64Array, base: number): boolean =>
+  (slab[base + S.request]! & OF_NEWEST) === REQUEST.pending &&
+  totalOf(slab, base + S.bwdLength) === 0;
 
 /** The CONTEXT bits of a finished flow. If its SYN is missing, the first request may have been seen only in part. */
 export const pausesOf = (slab: Float64Array, base: number): number => {
   const state = slab[base + S.request]!;
   if ((state & REQUEST.full) === 0 && isKeptAlive(slab, base)) return CONTEXT.waited;
   if ((state & STALLING) !== 0) return CONTEXT.stalled;
-  if (slab[base + S.syn] === 0 && (state & REQUEST.begun) === 0) return 0;
+  if (slab[base + S.syn] === 0 && (state & REQUEST.begun) === 0)
+    return isOneMessage(slab, base) ? CONTEXT.waited : 0;
   const isUnanswered =
     (state & REQUEST.pending) !== 0 &&
     (totalOf(slab, base + S.bwdLength) === 0 || isLate(slab, base, slab[base + S.lastUs]!));

@@ -60,11 +60,20 @@ test.each([
   ['a web request', 80, `${HEAD}\r\n`, []],
   ['a request over TLS', 443, DATA.padEnd(300, 'a'), []],
   ['a query', 5432, 'Q\0\0\0\x0dSELECT 1\0', []],
-  ['a few more bytes over TLS', 443, DATA.padEnd(30, 'a'), ['dos drop']],
+  ['one ping over TLS', 443, DATA.padEnd(30, 'a'), []],
 ] as const)('an old connection gets no response to %s', async (_, port, request, expected) => {
   expect(await reported({ port, perSecond: 2 }, pooled(hangs(request, 'client')))).toEqual(
     expected,
   );
+});
+
+test('an old connection that twice adds a few bytes over TLS is a slow request', async () => {
+  const script: Script = (line, scene) => {
+    send(line, DATA.padEnd(30, 'a'));
+    line.wait(10e6);
+    hangs(DATA.padEnd(30, 'a'), 'client')(line, scene);
+  };
+  expect(await reported({ port: 443, perSecond: 2 }, pooled(script))).toEqual(['dos drop']);
 });
 
 test.each([
