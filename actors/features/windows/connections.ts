@@ -10,7 +10,7 @@ import { OVERTAKEN_S_MAX } from './overtaken.ts';
 import type { Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
 import { isBeforeLogin, LOGIN, SMALL_BYTES } from './ssh-logins.ts';
-import { expectPayload, hasSeenSyn, isEarlyAck, isNextPayload } from './stalls.ts';
+import { expectPayload, hasSeenSyn, isEarlyAck, isInSequence, isNextPayload } from './stalls.ts';
 import { followTcp, heedFastOpen } from './tcp.ts';
 import { clearTurn, newTurn, type Turn } from './turn.ts';
 
@@ -227,9 +227,15 @@ const isReopened = (table: Connections, at: number, p: Segment, source: number):
 const isAwakening = (table: Connections, at: number, p: Segment, source: number): boolean => {
   const { words } = table;
   const state = words[at + E.state];
-  if (state !== STATE.complete && state !== STATE.midstream) return false;
+  // A connection counts as closed from its first FIN, but the other end may keep its half open for long.
+  const isHalfClosed =
+    (state === STATE.closed || state === STATE.left) && words[at + E.answerBytes]! > 0;
+  if (state !== STATE.complete && state !== STATE.midstream && !isHalfClosed) return false;
   if ((p.tcpFlags & syn) !== 0 || words[at + E.answerNext] === 0) return false;
   const fromInitiator = (words[at + E.initiator]! | 0) === source;
+  // A reset need not acknowledge anything, but its own number must be exact (RFC 5961, 3.2).
+  if (fromInitiator && p.tcpFlags === rst && hasSeenSyn(table, at))
+    return isInSequence(table, at, p);
   return !isForeign(table, at, fromInitiator ? p.acknowledgement : p.sequence);
 };
 

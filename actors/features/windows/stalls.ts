@@ -63,9 +63,13 @@ export const isEarlyAck = (table: Connections, at: number, p: Segment): boolean 
   table.words[at + E.state] === STATE.complete &&
   isBeyondSeen(table, at, p.acknowledgement);
 
+/** Whether the initiator's segment `p` has exactly the next sequence number. */
+export const isInSequence = ({ words }: Connections, at: number, p: Segment): boolean =>
+  p.sequence << WAIT_BITS === (words[at + E.wait]! & SEQUENCE_MASK);
+
 /** Whether the initiator's segment `p` continues its payload without a gap. After a gap, an acknowledgement was not early. */
-export const isNextPayload = ({ words }: Connections, at: number, p: Segment): boolean =>
-  p.payloadBytes > 0 && p.sequence << WAIT_BITS === (words[at + E.wait]! & SEQUENCE_MASK);
+export const isNextPayload = (table: Connections, at: number, p: Segment): boolean =>
+  p.payloadBytes > 0 && isInSequence(table, at, p);
 
 /** Notes whether the initiator's segment `p` acknowledges a response that the sensor has yet to see. */
 export const heedAcknowledgement = ({ words }: Connections, at: number, p: Segment): void => {
