@@ -1,4 +1,5 @@
 /** Counts the failed attempts of a host, which no scan can avoid. */
+import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
 import { DHCP_SERVER } from '#proto/service-ports.ts';
@@ -84,6 +85,23 @@ const isAnswerAgain = (windows: Windows): boolean => {
   const { sourceHash, destinationHash, sourcePort, protocol } = windows.segment;
   if (protocol !== UDP) return false;
   return isKept(windows, windows.ownServices, pair(destinationHash, sourceHash), mix(sourcePort));
+};
+
+/** A NAT gateway may give its clients any port from this one up. */
+const MAPPED_PORT_MIN = 1_024;
+
+/**
+ * Whether a service sends a FIN or a keep-alive to one of its clients, or gets a reset for that. The sensor has then forgotten their
+ * connection. Only the reset for a segment with an ACK has none itself (RFC 9293, 3.5.2).
+ */
+const isToOwnClient = (windows: Windows, turn: Turn, peerHash: number, port: number): boolean => {
+  const p = windows.segment;
+  if (windows.isOfFlows || p.protocol !== TCP) return false;
+  const flags = turn.refused ? TCP_FLAG.rst : TCP_FLAG.ack;
+  if ((p.tcpFlags & ~TCP_FLAG.fin) !== flags || port < MAPPED_PORT_MIN) return false;
+  const server = turn.fromInitiator ? p.sourceHash : p.destinationHash;
+  const service = hashOfPort(TCP, turn.fromInitiator ? p.sourcePort : p.destinationPort);
+  return isKept(windows, windows.ownServices, pair(peerHash, server), service);
 };
 
 const TRACE_PORT = 33_434;
@@ -345,7 +363,7 @@ export const countFailure = (
   if (isMutualAttempt(windows, turn)) return;
   if (turn.attempt || turn.refused) {
     if (isCut || turn.isRoutine || isServed(windows, turn, peerHash, port)) return;
-    if (isCalledByName(windows, view, turn)) return;
+    if (isCalledByName(windows, view, turn) || isToOwnClient(windows, turn, peerHash, port)) return;
     if (isHalfOfOrdinary(windows.border, windows.segment, view)) return;
     if ((peerHash >>> 0) % OF_USE_KEPT !== 0) {
       if (protocol === TCP && isOfUse(windows, host.hash, port)) return;
