@@ -44,6 +44,7 @@ import {
 } from './table.ts';
 import { addPacket } from './update.ts';
 import { writeFlow } from './vector.ts';
+import { nextRequestOf } from './waiting.ts';
 
 export type MeterConfig = {
   readonly flowTimeoutMs: number;
@@ -227,6 +228,7 @@ type Inherited = {
   readonly reversed: number;
   readonly handshake: number;
   readonly sequence: number;
+  readonly request: number;
   readonly isBackwards: boolean;
 };
 
@@ -248,6 +250,7 @@ const inheritance = (
     reversed: slab[base + S.reversed]!,
     handshake: slab[base + S.handshake]!,
     sequence: slab[base + S.bwdNextSequence]!,
+    request: (bits & TCP_FLAG.syn) === 0 ? nextRequestOf(slab, base) : 0,
     isBackwards: (slab[base + S.context]! & CONTEXT.backwards) !== 0 && slab[base + S.syn] === 0,
   };
 };
@@ -263,7 +266,9 @@ const open = (state: State, bucket: number, bits: number, from: Inherited | unde
   const isAnswer = (bits & TCP_FLAG.syn) !== 0 && (bits & TCP_FLAG.ack) !== 0;
   const reversed = table.reversed !== isAnswer ? 1 : 0;
   table.slab[slot * ROW + S.reversed] = from?.reversed ?? reversed;
-  if (from !== undefined) table.slab[slot * ROW + S.handshake] = from.handshake;
+  if (from === undefined) return slot;
+  table.slab[slot * ROW + S.handshake] = from.handshake;
+  table.slab[slot * ROW + S.request] = from.request;
   return slot;
 };
 

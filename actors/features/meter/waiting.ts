@@ -36,6 +36,10 @@ const REQUEST = {
   parting: 0x200,
   /** The initiator has sent payload other than keep-alives. */
   spoken: 0x400,
+  /** An earlier flow of the connection had exchanges between its pauses, as a WebSocket has. */
+  conversed: 0x800,
+  /** The responder has sent payload after the connection was reused, and the initiator had not stalled. */
+  conversing: 0x1000,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
 const STALLING = REQUEST.unfinished | REQUEST.stalled | REQUEST.full | REQUEST.parting;
@@ -107,7 +111,8 @@ const heedResponse = (slab: Float64Array, base: number, pauseUs: number): void =
   const isSlow = isPending ? isLate(slab, base, slab[base + S.lastUs]!) : pauseUs > AT_ONCE_US;
   const blame = (state & STALLING) === 0 ? REQUEST.waited : REQUEST.stalled;
   const isBlamed = isSlow || (state & REQUEST.parting) !== 0;
-  slab[base + S.request] = (state & ~OF_NEWEST) | (isBlamed ? blame : 0);
+  const proof = (state & (REQUEST.reused | STALLING)) === REQUEST.reused ? REQUEST.conversing : 0;
+  slab[base + S.request] = (state & ~OF_NEWEST) | (isBlamed ? blame : 0) | proof;
 };
 
 /** A burst may fill the initiator's window for a moment. A client that reopens it only after a pause is reading slowly. */
@@ -188,6 +193,16 @@ const isKeptAlive = (slab: Float64Array, base: number): boolean =>
 const isOneMessage = (slab: Float64Array, base: number): boolean =>
   (slab[base + S.request]! & OF_NEWEST) === REQUEST.pending &&
   totalOf(slab, base + S.bwdLength) === 0;
+
+/** The value of `S.request` with which the next flow of the same connection begins. */
+export const nextRequestOf = (slab: Float64Array, base: number): number =>
+  (slab[base + S.request]! & (REQUEST.conversed | REQUEST.conversing)) === 0
+    ? 0
+    : REQUEST.conversed;
+
+/** Whether the responder of a long conversation has stopped responding. Its client's heartbeats then look like a slow request. */
+export const hasFallenSilent = (slab: Float64Array, base: number): boolean =>
+  (slab[base + S.request]! & REQUEST.conversed) !== 0 && totalOf(slab, base + S.bwdLength) === 0;
 
 /** The CONTEXT bits of a finished flow. If its SYN is missing, the first request may have been seen only in part. */
 export const pausesOf = (slab: Float64Array, base: number): number => {

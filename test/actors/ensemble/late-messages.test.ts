@@ -72,3 +72,8 @@ test.each<[string, Act[]]>([
 test('a slow request that begins after keep-alives is dropped', async () => {
   expect(await actionsOf(load, keepAlive, pings(8, false))).toEqual(['drop']);
 });
+
+test('a client whose pings are no longer answered is not dropped', async () => {
+  const acts = [load, pings(4, true), pings(3, false), retransmit];
+  expect(await actionsOf(...acts)).toEqual(['rate_limit']);
+});
