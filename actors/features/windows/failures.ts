@@ -1,6 +1,6 @@
 /** Counts the failed attempts of a host, which no scan can avoid. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, USER_PORT_FROM } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
 import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
@@ -87,9 +87,6 @@ const isAnswerAgain = (windows: Windows): boolean => {
   return isKept(windows, windows.ownServices, pair(destinationHash, sourceHash), mix(sourcePort));
 };
 
-/** A NAT gateway may give its clients any port from this one up. */
-const MAPPED_PORT_MIN = 1_024;
-
 /**
  * Whether a service sends a FIN or a keep-alive to one of its clients, or gets a reset for that. The sensor has then forgotten their
  * connection. Only the reset for a segment with an ACK has none itself (RFC 9293, 3.5.2).
@@ -98,7 +95,7 @@ const isToOwnClient = (windows: Windows, turn: Turn, peerHash: number, port: num
   const p = windows.segment;
   if (windows.isOfFlows || p.protocol !== TCP) return false;
   const flags = turn.refused ? TCP_FLAG.rst : TCP_FLAG.ack;
-  if ((p.tcpFlags & ~TCP_FLAG.fin) !== flags || port < MAPPED_PORT_MIN) return false;
+  if ((p.tcpFlags & ~TCP_FLAG.fin) !== flags || port < USER_PORT_FROM) return false;
   const server = turn.fromInitiator ? p.sourceHash : p.destinationHash;
   const service = hashOfPort(TCP, turn.fromInitiator ? p.sourcePort : p.destinationPort);
   return isKept(windows, windows.ownServices, pair(peerHash, server), service);
@@ -229,8 +226,6 @@ const isOfUse = ({ services, segment }: Windows, client: number, port: number): 
 /** These replace the hash of a server to mean any local, or any other, peer that shares files or updates. */
 const SHARER_INSIDE = mix(2 ** 17 + 2);
 const SHARER_OUTSIDE = mix(2 ** 17 + 3);
-/** Lower ports belong to well-known services, and are not used for peer-to-peer sharing. */
-const SHARED_PORT_MIN = 1_024;
 
 const sharerAt = ({ home }: Segment, view: DataView, addressAt: number): number =>
   isLocalAt(home, view, addressAt) ? SHARER_INSIDE : SHARER_OUTSIDE;
@@ -238,7 +233,7 @@ const sharerAt = ({ home }: Segment, view: DataView, addressAt: number): number 
 /** Remembers that a client got a response in a peer-to-peer protocol for files or updates. */
 export const noteSharer = ({ services, segment }: Windows, view: DataView, turn: Turn): void => {
   const { isShared, sourceAt, sourcePort, destinationHash, second } = segment;
-  if (!isShared || turn.fromInitiator || sourcePort < SHARED_PORT_MIN) return;
+  if (!isShared || turn.fromInitiator || sourcePort < USER_PORT_FROM) return;
   acquaint(
     services,
     pair(destinationHash, sharerAt(segment, view, sourceAt)),

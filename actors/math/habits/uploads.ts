@@ -92,9 +92,13 @@ export const weigh = (
   const network = networkOf(contact.to);
   const rare = isRare(hosts, network, contact.source);
   const key = `${contact.source}${network}`;
-  const exchange = keptAt(exchanges, key, () => ({
-    ...{ hour, up: 0, down: 0, upBefore: 0, downBefore: 0 },
-  }));
+  const exchange = keptAt(
+    exchanges,
+    key,
+    (): Exchange => ({
+      ...{ hour, up: 0, down: 0, upBefore: 0, downBefore: 0 },
+    }),
+  );
   turnTo(exchange, hour);
   exchange.up += contact.upBytes;
   exchange.down += contact.downBytes;
