@@ -185,7 +185,12 @@ describe.each<Teller>(['router', 'zeek', 'eve'])('told by %s', (toldBy) => {
       'vertical-maimon',
     ],
   ])('%s is found', async (name) => {
-    expect((await judged(toldBy, name, 2)).rightS).toBeDefined();
+    const scenario = scenarioNamed(name);
+    // In one direction of a router's flows, a probe with an ACK looks like the rest of a connection.
+    const views = { ...scenario.views, ...(toldBy === 'router' && { oneWay: false }) };
+    expect(
+      (await judgeVariant({ ...scenario, views, toldBy }, 'development', 2, false)).rightS,
+    ).toBeDefined();
   });
 
   test.each([
