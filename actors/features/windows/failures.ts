@@ -202,6 +202,8 @@ export const areKnownPeers = ({ acquaintances, ownCalls, segment }: Windows): bo
 
 /** Replaces the hash of a server to mean any server. */
 const ANY_SERVER = mix(2 ** 17);
+/** The same for any server outside the site. */
+const ANY_OUTSIDE = mix(2 ** 17 + 4);
 /** A page is larger than an error response or a banner. */
 const PAGE_BYTES_MIN = 1_024;
 /** If a client makes real use of a port, only one in this many of its failed attempts at that port counts. */
@@ -216,12 +218,23 @@ const isPage = (turn: Turn): boolean =>
   turn.answerBytes >= PAGE_BYTES_MIN &&
   isWeb(turn);
 
+const isServerLocal = (p: Segment, view: DataView, { fromInitiator }: Turn): boolean =>
+  isLocalAt(p.home, view, fromInitiator ? p.destinationAt : p.sourceAt);
+
 /**
  * Whether the client has received pages from any server on this port within the last hour. Behind a firewall that blocks trackers, a
  * tenth to a half of a page's servers are silent. Nearly all of a scanner's targets are silent or return no page.
  */
-const isOfUse = ({ services, segment }: Windows, client: number, port: number): boolean =>
-  areAcquainted(services, pair(client, ANY_SERVER), mix(port), segment.second);
+const isOfUse = (
+  { services, segment }: Windows,
+  view: DataView,
+  turn: Turn,
+  client: number,
+  port: number,
+): boolean =>
+  areAcquainted(services, pair(client, ANY_SERVER), mix(port), segment.second) ||
+  (!isServerLocal(segment, view, turn) &&
+    areAcquainted(services, pair(client, ANY_OUTSIDE), mix(port), segment.second));
 
 /** These replace the hash of a server to mean any local, or any other, peer that shares files or updates. */
 const SHARER_INSIDE = mix(2 ** 17 + 2);
@@ -286,7 +299,9 @@ export const noteService = (
   const { second, protocol, sourceHash, destinationHash } = windows.segment;
   if (isPage(turn) && !isVisitor(windows, view, turn)) {
     const client = turn.fromInitiator ? sourceHash : destinationHash;
-    acquaint(windows.services, pair(client, ANY_SERVER), mix(port), second);
+    // An implant keeps its connection open too, which must not excuse a sweep of the site.
+    const servers = turn.closed ? ANY_SERVER : ANY_OUTSIDE;
+    acquaint(windows.services, pair(client, servers), mix(port), second);
   }
   if (!isSuccess(turn, protocol)) return;
   keep(
@@ -361,7 +376,7 @@ export const countFailure = (
     if (isCalledByName(windows, view, turn) || isToOwnClient(windows, turn, peerHash, port)) return;
     if (isHalfOfOrdinary(windows.border, windows.segment, view)) return;
     if ((peerHash >>> 0) % OF_USE_KEPT !== 0) {
-      if (protocol === TCP && isOfUse(windows, host.hash, port)) return;
+      if (protocol === TCP && isOfUse(windows, view, turn, host.hash, port)) return;
       if (isAmongSharers(windows, view, turn, host.hash, port)) return;
     }
     markFailure(host, peerHash, hashOfTried(protocol, port), protocol === TCP, second);
