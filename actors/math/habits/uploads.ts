@@ -17,8 +17,8 @@ type Exchange = {
   down: number;
   upBefore: number;
   downBefore: number;
-  /** The first hour in which the host uploaded a megabyte there. */
-  uploadedHour?: number;
+  /** The first hour in which the host uploaded a megabyte there, and the most in any hour. */
+  uploaded?: { readonly sinceHour: number; peakBytes: number };
   isReported?: boolean;
 };
 
@@ -58,19 +58,28 @@ const pass = (host: Host, hour: number): void => {
 /** An intruder who uploads from several hosts in one night must not make the destination look established. */
 const ESTABLISHED_HOURS = 12;
 
-/** Whether several other hosts have long uploaded to the network. A team's file service is no rarer for the guests who only browse. */
-const isSharedStore = (
+/**
+ * The largest hourly upload of the other hosts that have long uploaded to the network, or 0 unless there are several. A team's file
+ * service is no rarer for the guests who only browse.
+ */
+const sharedPeakOf = (
   { settled }: Kept<Exchange>,
   { audiences }: Hosts,
   network: string,
   own: Exchange,
-): boolean =>
-  (peek(audiences, network) ?? []).filter((source) => {
+): number => {
+  const peaks = (peek(audiences, network) ?? []).flatMap((source) => {
     const other = peek(settled, `${source}${network}`);
-    if (other === own || other?.uploadedHour === undefined || other.isReported === true)
-      return false;
-    return own.hour - other.uploadedHour >= ESTABLISHED_HOURS;
-  }).length > POPULAR_FROM;
+    if (other === own || other?.uploaded === undefined || other.isReported === true) return [];
+    return own.hour - other.uploaded.sinceHour >= ESTABLISHED_HOURS ? other.uploaded.peakBytes : [];
+  });
+  return peaks.length > POPULAR_FROM ? Math.max(...peaks) : 0;
+};
+
+const noteUpload = (exchange: Exchange): void => {
+  exchange.uploaded ??= { sinceHour: exchange.hour, peakBytes: 0 };
+  exchange.uploaded.peakBytes = Math.max(exchange.uploaded.peakBytes, exchange.up);
+};
 
 export type Upload = {
   readonly upBytes: number;
@@ -105,7 +114,7 @@ export const weigh = (
   const isUpload = exchange.up > DIRECTION_TIMES * exchange.down;
   if (exchange.up >= REMEMBERED_BYTES) {
     settleAt(exchanges, key);
-    if (isUpload) exchange.uploadedHour ??= hour;
+    if (isUpload) noteUpload(exchange);
   } else if (rare && isUpload) favourAt(exchanges, key);
   const upBytes = exchange.up + exchange.upBefore;
   const downBytes = exchange.down + exchange.downBefore;
@@ -115,7 +124,7 @@ export const weigh = (
   }
   const isOut = upBytes >= DIRECTION_TIMES * downBytes && upBytes >= PAST_TIMES * pastBytes;
   if (!isOut || isPopularAmongOutbound(hosts, network)) return undefined;
-  if (isSharedStore(exchanges, hosts, network, exchange)) return undefined;
+  if (upBytes < PAST_TIMES * sharedPeakOf(exchanges, hosts, network, exchange)) return undefined;
   exchange.isReported = true;
   return { upBytes, downBytes, pastBytes };
 };

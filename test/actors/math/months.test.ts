@@ -268,13 +268,15 @@ test('a store that three others have long uploaded to is shared, however many gu
       ...UPLOAD,
       from: `10.0.0.${first + i}`,
       atS: 1.5 * DAY_S,
+      up: 18e6,
       ...over,
     }));
     return foundAfter([...everybody, ...uploads], 3 * DAY_S, [{ ...UPLOAD, up: 80e6 }]);
   };
   expect(found(3)).toEqual([]);
+  expect(found(3, { up: 2e6 })).toEqual(['data_exfil']);
   expect(found(2)).toEqual(['data_exfil']);
-  expect(found(3, {}, 20)).toEqual(['data_exfil']);
+  expect(found(3, { up: 2e6 }, 20)).toEqual(['data_exfil']);
   expect(found(3, { atS: 2.7 * DAY_S })).toEqual(['data_exfil']);
   expect(found(3, { down: 90e6 })).toEqual(['data_exfil']);
   // These uploads were reported themselves.
