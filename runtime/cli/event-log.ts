@@ -44,10 +44,11 @@ const ofSignal = (event: RuntimeEvent & { readonly kind: 'signal' }): LogLine =>
 const withCode = ([name, value]: [string, unknown]): [string, unknown] => {
   if (!(value instanceof Error)) return [name, value];
   const code = String(plainCode(value) ?? '');
-  return [name, value.message.includes(code) ? value : `${value.message} (${code})`];
+  const message = String(value.message);
+  return [name, message.includes(code) ? value : `${message} (${code})`.trimStart()];
 };
 
-const withCodes = (fields: LogFields): LogFields =>
+const withCodes = (fields: LogFields = {}): LogFields =>
   Object.fromEntries(Object.entries(fields).map(withCode));
 
 /** One line for each event. */
