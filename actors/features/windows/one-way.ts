@@ -19,6 +19,9 @@ export type Border = {
   isOneWay: boolean;
   /** Until this second, one-sided connections may be unreported: a log takes minutes to report one that it never saw close. */
   unsureUntilS: number;
+  /** By pair of hosts, the packets of one-way flows that have counted as reflected since `reflectedS`. */
+  readonly reflected: Map<number, number>;
+  reflectedS: number;
 };
 
 export const newBorder = (): Border => ({
@@ -27,6 +30,8 @@ export const newBorder = (): Border => ({
   halfS: 0,
   isOneWay: false,
   unsureUntilS: 0,
+  reflected: new Map(),
+  reflectedS: 0,
 });
 
 const TCP = 6;

@@ -6,11 +6,12 @@
  */
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';
-import { C, plus } from './counters.ts';
+import { C, FINE_BUCKETS, plus } from './counters.ts';
 import { isReflection } from './failures.ts';
 import type { Facts } from './flow-facts.ts';
 import type { Host } from './host.ts';
 import { ASKED_BY_ALL } from './one-way.ts';
+import { pair } from './sketch.ts';
 import { open, type Windows } from './windows.ts';
 
 const TCP = 6;
@@ -72,8 +73,23 @@ const BULK_PORTS: ReadonlySet<number> = new Set([69, 161, 500, 4500, 5683, 10001
 const REFLECTED_BYTES_MIN = 256;
 /** A resolver gets large responses too, but it takes a new port for each query. */
 const REFLECTED_DNS = { bytesMin: 1_000, packetsMin: 8 } as const;
-/** Any stream may come from a reflector's port by chance, so it takes ten flows to make a flood. */
-const REFLECTED_PER_FLOW_MAX = 10;
+/** One server may be streaming, or answering a pool of sockets. It adds only this many packets, so it takes ten to make a flood. */
+const REFLECTED_PER_SENDER_MAX = 10;
+const REFLECTORS_MAX = 8_192;
+
+/** Returns how many of the current flow's packets still count for its sender, in the longest span in which floods are counted. */
+const admitReflected = ({ border, segment: p }: Windows, packets: number): number => {
+  const { reflected } = border;
+  if (Math.abs(p.second - border.reflectedS) >= FINE_BUCKETS || reflected.size >= REFLECTORS_MAX) {
+    reflected.clear();
+    border.reflectedS = p.second;
+  }
+  const ends = pair(p.sourceHash, p.destinationHash);
+  const before = reflected.get(ends) ?? 0;
+  const admitted = Math.min(packets, REFLECTED_PER_SENDER_MAX - before);
+  reflected.set(ends, before + admitted);
+  return admitted;
+};
 
 /**
  * The weight of the current flow as reflected traffic, 0..1, if its request may be unreported. A few hundred reflectors that send to
@@ -87,5 +103,7 @@ export const presumedReflection = (windows: Windows, view: DataView, facts: Fact
     sourcePort === DNS
       ? payloadBytes >= REFLECTED_DNS.bytesMin && facts.sentPackets >= REFLECTED_DNS.packetsMin
       : payloadBytes >= (ASKED_BY_ALL.has(sourcePort) ? AMPLIFIED_BYTES_MIN : REFLECTED_BYTES_MIN);
-  return isAmplified ? Math.min(1, REFLECTED_PER_FLOW_MAX / facts.perSecond) : 0;
+  return isAmplified && facts.perSecond > 0
+    ? admitReflected(windows, facts.perSecond) / facts.perSecond
+    : 0;
 };

@@ -61,6 +61,7 @@ test('a scan with empty datagrams is found', async () => {
 
 test.each([
   ['streams that have such a port by chance', { flows: 9 }],
+  ['the many sockets of four remote caches', { senders: 4, portStep: 1 }],
   ['internal caches', { net: '10.0.1' }],
   ['caches that were asked', { isAnswered: true }],
   ['IPsec tunnels', { sourcePort: 4_500 }],
