@@ -36,10 +36,8 @@ const REQUEST = {
   parting: 0x200,
   /** The initiator has sent payload other than keep-alives. */
   spoken: 0x400,
-  /** An earlier flow of the connection had exchanges between its pauses, as a WebSocket has. */
+  /** In this flow or an earlier one, the responder has served a reused connection whose initiator had not stalled, as in a WebSocket. */
   conversed: 0x800,
-  /** The responder has sent payload after the connection was reused, and the initiator had not stalled. */
-  conversing: 0x1000,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
 const STALLING = REQUEST.unfinished | REQUEST.stalled | REQUEST.full | REQUEST.parting;
@@ -111,7 +109,7 @@ const heedResponse = (slab: Float64Array, base: number, pauseUs: number): void =
   const isSlow = isPending ? isLate(slab, base, slab[base + S.lastUs]!) : pauseUs > AT_ONCE_US;
   const blame = (state & STALLING) === 0 ? REQUEST.waited : REQUEST.stalled;
   const isBlamed = isSlow || (state & REQUEST.parting) !== 0;
-  const proof = (state & (REQUEST.reused | STALLING)) === REQUEST.reused ? REQUEST.conversing : 0;
+  const proof = (state & (REQUEST.reused | STALLING)) === REQUEST.reused ? REQUEST.conversed : 0;
   slab[base + S.request] = (state & ~OF_NEWEST) | (isBlamed ? blame : 0) | proof;
 };
 
@@ -196,9 +194,7 @@ const isOneMessage = (slab: Float64Array, base: number): boolean =>
 
 /** The value of `S.request` with which the next flow of the same connection begins. */
 export const nextRequestOf = (slab: Float64Array, base: number): number =>
-  (slab[base + S.request]! & (REQUEST.conversed | REQUEST.conversing)) === 0
-    ? 0
-    : REQUEST.conversed;
+  slab[base + S.request]! & REQUEST.conversed;
 
 /** Whether the responder of a long conversation has stopped responding. Its client's heartbeats then look like a slow request. */
 export const hasFallenSilent = (slab: Float64Array, base: number): boolean =>

@@ -2,6 +2,7 @@
  * FTP opens a connection to another port for each file (RFC 959, 3.2). A firewall that does not know this makes them all fail, which
  * looks like a scan of ports. But each of them follows a command, or in active mode the server's reply.
  */
+import { USER_PORT_FROM } from '#proto/ip.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';
 import type { Host } from './host.ts';
 import { hashOfPort, type Segment } from './segment.ts';
@@ -11,7 +12,6 @@ import type { Windows } from './windows.ts';
 
 const TCP = 6;
 export const FTP = 21;
-const DATA_PORT_MIN = 1_024;
 /** The most transfers that a client has at once. This also limits the exempt probes of a scanner that has logged in. */
 const DUE_MAX = 8;
 
@@ -33,7 +33,7 @@ export const followTransfers = (windows: Windows, sender: Host, turn: Turn): voi
   const { services, segment: p } = windows;
   if (isControl(p, turn)) sender.transfersDue = Math.min(DUE_MAX, sender.transfersDue + 1);
   if (!turn.attempt || sender.transfersDue === 0) return;
-  if (p.protocol !== TCP || p.destinationPort < DATA_PORT_MIN || !haveSession(windows)) return;
+  if (p.protocol !== TCP || p.destinationPort < USER_PORT_FROM || !haveSession(windows)) return;
   sender.transfersDue -= 1;
   const ends = pair(p.sourceHash, p.destinationHash);
   acquaint(services, ends, hashOfPort(TCP, p.destinationPort), p.second);
@@ -46,7 +46,7 @@ const FTP_DATA = 20;
 /** Remembers the current flow if it may be an FTP transfer, which is reported before its control session. */
 export const noteTransfer = ({ services, segment: p }: Windows, turn: Turn): void => {
   const lower = Math.min(p.sourcePort, p.destinationPort);
-  if (!turn.completed || (lower !== FTP_DATA && lower < DATA_PORT_MIN)) return;
+  if (!turn.completed || (lower !== FTP_DATA && lower < USER_PORT_FROM)) return;
   acquaint(services, pairOfEquals(p.sourceHash, p.destinationHash), TRANSFERRED, p.second);
 };
 

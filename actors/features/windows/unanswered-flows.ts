@@ -1,4 +1,5 @@
 /** The weight of a UDP flow without a reported response. Long flows are exported in pieces, and each direction at its own time. */
+import { USER_PORT_FROM } from '#proto/ip.ts';
 import {
   ACQUAINTED_WEIGHT,
   acquaint,
@@ -39,8 +40,6 @@ const noteBothWays = ({ services, segment: p }: Windows, hasPorts: boolean): voi
   acquaint(services, wayOf(p, false, false), toldIn(p), p.second);
 };
 
-/** Lower ports belong to well-known services. Audio and video go to negotiated ports. */
-const STREAM_PORT_MIN = 1_024;
 /** A stream lasts longer than the bursts of a flood from many ports. */
 const STREAM_MIN_S = 2;
 /** Telephones send a datagram every 20 to 40 ms. */
@@ -48,7 +47,8 @@ const STREAM_PER_SECOND_MIN = 24;
 
 /** A stream's control connection stays open at least as long, so it may be unreported and the hosts may really be known peers. */
 const weightOfStream = ({ segment: p }: Windows, view: DataView, facts: Facts): number => {
-  const isAgreed = Math.min(p.sourcePort, p.destinationPort) >= STREAM_PORT_MIN;
+  // Audio and video go to negotiated ports.
+  const isAgreed = Math.min(p.sourcePort, p.destinationPort) >= USER_PORT_FROM;
   const isSteady = facts.seconds >= STREAM_MIN_S && facts.perSecond >= STREAM_PER_SECOND_MIN;
   if (!facts.isOpenUntold || !isAgreed || !isSteady) return 1;
   return isOneHouse(p, view) ? CALLED_WEIGHT : ACQUAINTED_WEIGHT;

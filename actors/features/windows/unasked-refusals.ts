@@ -1,5 +1,6 @@
 /** A recording may contain only the responses to a scan. Its resets then show what the scanner has probed. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { USER_PORT_FROM } from '#proto/ip.ts';
 import { C, plus } from './counters.ts';
 import { countSender } from './dealings.ts';
 import { type Host, markFailure, TOP_PORTS } from './host.ts';
@@ -9,8 +10,6 @@ import { heaviest, keyAt } from './sketch.ts';
 import type { Turn } from './turn.ts';
 import { open, type Windows } from './windows.ts';
 
-/** Lower ports belong to well-known services, and clients do not send from them. */
-const CLIENT_PORT_MIN = 1_024;
 /** A few SYNs within a round trip show a service. */
 const SERVICE_SYNS_MIN = 4;
 
@@ -42,7 +41,7 @@ export const isRefusalUnasked = (
 ): boolean => {
   const { segment: p, moment } = windows;
   if (!turn.stray || (p.tcpFlags & ~TCP_FLAG.ack) !== TCP_FLAG.rst) return false;
-  if (p.windowBytes !== 0 || p.destinationPort < CLIENT_PORT_MIN) return false;
+  if (p.windowBytes !== 0 || p.destinationPort < USER_PORT_FROM) return false;
   if (receiver === undefined || !isBusyService(receiver, p.destinationPort, moment.timeUs))
     return true;
   return sender !== undefined && isScanned(sender, windows);

@@ -261,10 +261,8 @@ const seriesAt = (
     const watchedS = watchedAt(clock, beganS);
     return {
       ...{ sinceS: beganS, fromPort: -1, atS: [], upBytes: [], downBytes: [] },
-      ...{
-        knownForS: watchedS - host.sinceS - (host.awayS ?? 0),
-        rememberedS: watchedS - forgottenS,
-      },
+      knownForS: watchedS - host.sinceS - (host.awayS ?? 0),
+      rememberedS: watchedS - forgottenS,
     };
   });
 

@@ -4,11 +4,10 @@
  */
 import { DOUBT } from '#proto/doubts.ts';
 import { UNNUMBERED_STREAM } from '#proto/flow-batch.ts';
+import { USER_PORT_FROM } from '#proto/ip.ts';
 import { IPSEC_NAT_PORT } from '#proto/service-ports.ts';
 
 const BYTES_MIN = 12;
-/** Below this port, the port number identifies the service. */
-const PORT_MIN = 1_024;
 
 /** A TFTP write request (RFC 1350, 5). */
 const TFTP_PORT = 69;
@@ -95,7 +94,7 @@ export const datagramDoubtsAt = (
 ): number => {
   if (end - at < BYTES_MIN) return 0;
   if (lowerPort === TFTP_PORT) return view.getUint16(at) === PUTS_FILE ? DOUBT.delivers : 0;
-  if (lowerPort < PORT_MIN) return 0;
+  if (lowerPort < USER_PORT_FROM) return 0;
   if (view.getUint32(at) >>> 8 === BENCODED || isGnutella(view, at, end)) return DOUBT.shares;
   return isKnown(view, at) ? 0 : DOUBT.unheard;
 };
