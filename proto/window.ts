@@ -209,6 +209,19 @@ export const isPeerInternal = (view: DataView, row: number, home: HomeNetworks):
   return isInternalAt(home, view, at + WINDOW.offset.topPeer, at + WINDOW.offset.address);
 };
 
+/** A peer with this share of the packets can be named in an incident. */
+export const SOLE_SHARE = 0.9;
+const ONE_SERVER_SHARE = 0.8;
+
+/**
+ * The number of servers over which a source divides its traffic; 1 if most of it goes to one. A window does not count by peer, but some
+ * server has got at least the average.
+ */
+export const serversOf: WindowStatistic = (view, row) =>
+  WINDOW.get.topPeerShare(view, row) >= ONE_SERVER_SHARE
+    ? 1
+    : Math.max(2, WINDOW.get.distinctPeers(view, row));
+
 /** If this many hosts answer a source, it has legitimate traffic besides any attack. */
 const SERVED_BY_MIN = 10;
 

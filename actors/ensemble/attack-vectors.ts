@@ -3,8 +3,8 @@
  * server most packets are those of visitors, so the vectors follow from what the rules have counted, not from what is most frequent.
  */
 import { WINDOW, windowSide } from '#proto/flow-batch.ts';
-import { ATTRIBUTED_QUESTIONS_MIN } from '#proto/window.ts';
-import { SOLE_SHARE, type Subject, UNPROVEN } from './subjects.ts';
+import { ATTRIBUTED_QUESTIONS_MIN, SOLE_SHARE } from '#proto/window.ts';
+import { type Subject, UNPROVEN } from './subjects.ts';
 import { type Reason, statisticOf } from './vote.ts';
 
 export const ALL_PORTS = 0;

@@ -7,6 +7,7 @@ import { type AttackVector, countedSubject, plainVector, vectorsIn } from './att
 import { clockMsOf, type Pending, type Verdict } from './batches.ts';
 import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
+import { FAMILIES, type Family } from './families.ts';
 import { type Finding, findingAt } from './findings.ts';
 import { type Growth, grown, postpone } from './growth.ts';
 import { isDoubtful, isExcused } from './incident.ts';
@@ -34,29 +35,6 @@ import {
   windowSubject,
 } from './subjects.ts';
 import { type Opinion, type Reason, type Vote, voteOn } from './vote.ts';
-
-/**
- * Threats that are two names for one attack are voted on together, so a score for `dos` supports a score for `ddos`. `about` says
- * under which end's address the scores are remembered.
- */
-type Family = {
-  readonly name: string;
-  readonly threats: readonly Threat[];
-  readonly about: 'source' | 'target';
-};
-
-const ALL: readonly Family[] = [
-  { name: 'denial', threats: ['ddos', 'dos'], about: 'target' },
-  { name: 'port_scan', threats: ['port_scan'], about: 'source' },
-  { name: 'brute_force', threats: ['brute_force'], about: 'source' },
-  { name: 'malware_c2', threats: ['malware_c2'], about: 'source' },
-  { name: 'data_exfil', threats: ['data_exfil'], about: 'source' },
-  { name: 'anomaly', threats: ['anomaly'], about: 'source' },
-];
-const FAMILIES = ALL.map((family) => ({
-  ...family,
-  bits: family.threats.reduce((bits, threat) => bits | (1 << THREAT_INDEX[threat]), 0),
-}));
 
 export type Deciding = {
   readonly config: EnsembleConfig;
@@ -157,13 +135,12 @@ const suspectOf = (family: Family, { source, target, hasOtherPeers }: Subject): 
 /** `ml` must flag this many flows before its score counts for their window. */
 const RECALLED_FLOWS_MIN = 3;
 
-/** Returns the opinions on the subject itself, followed by the recalled ones, and remembers the former. */
+/** Returns the opinions on the subject itself, followed by the recalled ones. */
 const withRecalled = (
   recall: Recall,
   keys: Keys | undefined,
   subject: Subject,
   suspect: string,
-  row: number,
   heard: readonly Heard[],
 ): readonly Opinion[] => {
   const opinions = heard.map(({ opinion }) => opinion);
@@ -178,13 +155,24 @@ const withRecalled = (
     const said = recalled(recall, engine, keys, subject.lastMs, countMin);
     if (said !== undefined) opinions.push(said);
   }
+  return opinions;
+};
+
+const rememberAll = (
+  recall: Recall,
+  keys: Keys,
+  subject: Subject,
+  suspect: string,
+  row: number,
+  heard: readonly Heard[],
+): void => {
+  const isFlow = subject.kind === 'flow';
   for (const { opinion, threat, verdict } of heard) {
     if ((opinion.engine === 'ml') !== isFlow || opinion.score < RECALLED_FROM) continue;
     const place = { findings: verdict.findings, subject: row, threat };
     const isSpared = isDoubtful(threat, subject) || isExcused(opinion.engine, threat, subject);
     remember(recall, keys, opinion, place, isSpared ? '' : suspect, subject.lastMs);
   }
-  return opinions;
 };
 
 /** The engines whose recalled opinions concern only other suspects. They vote, but do not count as accusers of this one. */
@@ -309,9 +297,13 @@ const decideSubject = (
     const heard = withoutSlight(deciding, batch, row, subject, heardOn(batch, row, family));
     if (!heard.some(({ opinion }) => opinion.score >= RECALLED_FROM)) continue;
     const address = subject[family.about];
-    const keys = address === '' ? undefined : keysOf(recall, family.name, address);
+    // A flood of several servers recalls its flows to one of them. That may be a bystander, so nothing is remembered for it.
+    const recalledAt = address || subject.busiestTarget;
+    const keys = recalledAt ? keysOf(recall, family.name, recalledAt) : undefined;
     const suspect = suspectOf(family, subject);
-    const opinions = withRecalled(recall, keys, subject, suspect, row, heard);
+    const opinions = withRecalled(recall, keys, subject, suspect, heard);
+    if (keys !== undefined && address !== '')
+      rememberAll(recall, keys, subject, suspect, row, heard);
     const decided = voteOf(deciding, nameOf(family, heard, subject), subject, opinions);
     if (decided === undefined || !decided.publish) continue;
     const ruled = ruledOn(batch, row, decided.threat);

@@ -104,16 +104,17 @@ export const countOngoing = (config: EnsembleConfig, { open }: Incidents, atMs: 
   return count;
 };
 
-/** Whether the rules reported this source for flooding this target before this flow began. A mere burst is over by then. */
+/** Whether the rules reported this source for flooding this target, or several, before this flow began. A mere burst is over by then. */
 export const isFlooding = (
   config: EnsembleConfig,
   { open }: Incidents,
   subject: Subject,
-): boolean => {
-  const flood = peek(open, `dos|${subject.source}>${subject.target}`);
-  if (flood === undefined || !accusersOf(flood, '').includes('rules')) return false;
-  return subject.firstMs > flood.toldMs && gapMs(flood, subject) <= config.coolDownS * 1000;
-};
+): boolean =>
+  [subject.target, '*'].some((target) => {
+    const flood = peek(open, `dos|${subject.source}>${target}`);
+    if (flood === undefined || !accusersOf(flood, '').includes('rules')) return false;
+    return subject.firstMs > flood.toldMs && gapMs(flood, subject) <= config.coolDownS * 1000;
+  });
 
 const isRecent = (config: EnsembleConfig, atMs: number, { lastMs }: Subject): boolean =>
   Math.abs(lastMs - atMs) <= config.coolDownS * 1000;

@@ -20,7 +20,7 @@ import type { Json } from '#proto/json.ts';
 import { nameAt } from '#proto/known-addresses.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
-import { copes, isTurnedAway, networkOf } from '#proto/window.ts';
+import { copes, isTurnedAway, networkOf, SOLE_SHARE } from '#proto/window.ts';
 
 /** Evidence from TCP that a source address is real. All fields are 0 for traffic that can be spoofed. */
 export type Proof = {
@@ -41,6 +41,8 @@ export type Subject = {
   readonly target: string;
   /** The target of a finding that concerns only the source, or a flooded network. It is shown to operators, but policies must not use it. */
   readonly peer?: string;
+  /** The host that got the most packets of a source's window, even if too few to be its target. */
+  readonly busiestTarget?: string;
   readonly ports: readonly number[];
   /** The port of a window's login sessions; 0 or absent if it has none. */
   readonly loginPort?: number;
@@ -102,8 +104,6 @@ const PROTOCOLS: { readonly [code: number]: string } = {
   17: 'udp',
   58: 'icmp',
 };
-/** A source that sent this share of what a target got is named as its source. */
-export const SOLE_SHARE = 0.9;
 
 export const flowSubject = (view: DataView, row: number): Subject => {
   const { get, size, offset } = FLOW;
@@ -249,13 +249,14 @@ const hostSubject = (view: DataView, row: number): Subject => {
   const peer = address.topPeer(view, row);
   const isSource = windowSide(view, row) === 'source';
   const isMain = isSource ? hasSoleReceiver(view, row) : hasSoleSender(view, row);
-  const isSole = isMain && peers < 10 && !isNobody(peer);
-  const other = isSole ? nameAt(view, row * size + offset.topPeer) : '';
+  const busiest = peers < 10 && !isNobody(peer) ? nameAt(view, row * size + offset.topPeer) : '';
+  const other = isMain ? busiest : '';
   return {
     kind: 'window',
     spanMs: get.spanMs(view, row),
     source: isSource ? own : other,
     target: isSource ? other : own,
+    busiestTarget: isSource ? busiest : '',
     ports: portsOf(view, row, protocol),
     loginPort: loginPortOf(view, row),
     isByDatagram: get.datagramLogins(view, row) === 1,

@@ -6,7 +6,7 @@
 import { repeatedRequests, WINDOW } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
 import type { Threat } from '#proto/threats.ts';
-import { isInternal, UNUSED_LIMIT, WAITING_LIMIT } from '#proto/window.ts';
+import { isInternal, serversOf, UNUSED_LIMIT, WAITING_LIMIT } from '#proto/window.ts';
 
 export type Outcome = {
   readonly threat: Threat;
@@ -22,20 +22,18 @@ const { get } = WINDOW;
 const FAILURES_LIMIT = 20;
 const REFUSALS_LIMIT = 8;
 const REPEATED_LIMIT = 2_000;
-const ONE_PEER_SHARE = 0.8;
 
-/** Whether one external machine talks mostly to one server. Internal proxies, load tests and NATs can look like a flood. */
-const isLoneStranger = (view: DataView, row: number, home: HomeNetworks): boolean =>
-  get.clientKinds(view, row) <= 1 &&
-  get.topPeerShare(view, row) >= ONE_PEER_SHARE &&
-  !isInternal(view, row, home);
+/** A count for each server of one external machine, and otherwise 0. Internal proxies, load tests and NATs can look like a flood. */
+const ofLoneStranger = (count: number, view: DataView, row: number, home: HomeNetworks): number =>
+  count > 0 && get.clientKinds(view, row) <= 1 && !isInternal(view, row, home)
+    ? Math.floor(count / serversOf(view, row))
+    : 0;
 
 /** Returns the outcomes that reach their limits in a source window of 10 s. */
 export const outcomesOf = (view: DataView, row: number, home: HomeNetworks): readonly Outcome[] => {
   const failed = get.failedPairs(view, row);
   const answered = Math.max(0, get.flows(view, row) - failed);
   const isEmpty = get.payloadBytes(view, row) === 0;
-  const repeated = repeatedRequests(view, row);
   const outcomes: readonly Outcome[] = [
     {
       ...{ threat: 'port_scan', feature: 'walk.failures', limit: FAILURES_LIMIT },
@@ -51,7 +49,7 @@ export const outcomesOf = (view: DataView, row: number, home: HomeNetworks): rea
     },
     {
       ...{ threat: 'dos', feature: 'walk.repeatedRequests', limit: REPEATED_LIMIT },
-      value: repeated > 0 && isLoneStranger(view, row, home) ? repeated : 0,
+      value: ofLoneStranger(repeatedRequests(view, row), view, row, home),
     },
   ];
   return outcomes.filter(({ value, limit }) => value >= limit);
@@ -63,7 +61,7 @@ export const slowOutcomesOf = (
   row: number,
   home: HomeNetworks,
 ): readonly Outcome[] => {
-  const value = get.slowRequests(view, row);
-  if (value < WAITING_LIMIT || !isLoneStranger(view, row, home)) return [];
+  const value = ofLoneStranger(get.slowRequests(view, row), view, row, home);
+  if (value < WAITING_LIMIT) return [];
   return [{ threat: 'dos', feature: 'walk.waitingConnections', value, limit: WAITING_LIMIT }];
 };

@@ -23,7 +23,13 @@ import {
   retries,
   unasked,
 } from '#proto/unsolicited.ts';
-import { copes, isInternal, isPeerInternal, type WindowStatistic } from '#proto/window.ts';
+import {
+  copes,
+  isInternal,
+  isPeerInternal,
+  serversOf,
+  type WindowStatistic,
+} from '#proto/window.ts';
 
 /** What a rule may ask of a window. `home` has the named networks of the site. */
 export type RuleStatistic = (view: DataView, row: number, home: HomeNetworks) => number;
@@ -164,6 +170,25 @@ const mayAskMore: RuleStatistic = (view, row, home) => {
   return isOfMany || intruded.exploitSigns!(view, row) >= PROBES_MIN ? 1 : 0;
 };
 
+/** Conversations with a web service that went beyond a SYN. */
+const webConnections: WindowStatistic = (view, row) => {
+  if (!WEB_PORTS.has(get.topPort(view, row))) return 0;
+  const begun = Math.max(get.handshakes(view, row), get.flows(view, row) - get.synOnly(view, row));
+  return begun * get.topPortShare(view, row);
+};
+
+/**
+ * The average of a count over the servers of an external client that uses several, and otherwise 0. Internal and shared addresses are
+ * left out, because a load balancer divides its traffic in the same way.
+ */
+const split =
+  (total: WindowStatistic): RuleStatistic =>
+  (view, row, home) => {
+    const servers = serversOf(view, row);
+    const each = servers > 1 ? Math.floor(total(view, row) / servers) : 0;
+    return each > 0 && mayAskMore(view, row, home) === 0 ? each : 0;
+  };
+
 /** Crafted packets do not occur by accident, so a few of them are conclusive too. */
 const CRAFTED: ReadonlySet<string> = new Set(['oddFlags', 'fatalPackets']);
 
@@ -197,15 +222,7 @@ const derived: { readonly [name: string]: RuleStatistic } = {
   },
   failedPortsPerPeer: (view, row) =>
     get.failedPairs(view, row) / atLeastOne(get.failedPeers(view, row)),
-  /** Conversations with a web service that went beyond a SYN. */
-  webConnections: (view, row) => {
-    if (!WEB_PORTS.has(get.topPort(view, row))) return 0;
-    const begun = Math.max(
-      get.handshakes(view, row),
-      get.flows(view, row) - get.synOnly(view, row),
-    );
-    return begun * get.topPortShare(view, row);
-  },
+  webConnections,
   packetsPerSlowRequest: (view, row) =>
     get.packets(view, row) / atLeastOne(get.slowRequests(view, row)),
   abandonedShare: (view, row) => get.abandoned(view, row) / atLeastOne(get.handshakes(view, row)),
@@ -229,6 +246,11 @@ const derived: { readonly [name: string]: RuleStatistic } = {
   silentConnections,
   isLoop,
   heldConnections,
+  splitRequests: split(get.requests),
+  splitWebConnections: split(webConnections),
+  splitHeldConnections: split(heldConnections),
+  splitQuestions: split(get.questions),
+  splitStalls: split(get.stalls),
   /** New hosts that begin to send traffic, per host that requests an address (DHCP). */
   settledShare: (view, row) => get.engaged(view, row) / atLeastOne(get.distinctPeers(view, row)),
   /** The share of DNS queries to this address that are for nonexistent names. */

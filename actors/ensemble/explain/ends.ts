@@ -8,9 +8,8 @@ import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { formatCidr, formatIp, parseCidr, parseIp } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
 import { lookupTable } from '#proto/lookup-table.ts';
-import { networkOf } from '#proto/window.ts';
+import { networkOf, SOLE_SHARE } from '#proto/window.ts';
 import { NAMES_MAX } from '../names.ts';
-import { SOLE_SHARE } from '../subjects.ts';
 import { percent } from './figures.ts';
 import { countsPeers } from './habit-words.ts';
 

@@ -1,6 +1,6 @@
 /** Whether the busiest peer of a window has no part in the attack that the window shows, and so must not be named. */
 import { WINDOW } from '#proto/flow-batch.ts';
-import { ATTRIBUTED_QUESTIONS_MIN } from '#proto/window.ts';
+import { ATTRIBUTED_QUESTIONS_MIN, SOLE_SHARE } from '#proto/window.ts';
 import { C, COARSE, COARSE_SECONDS, FINE, settle, sumOf } from './counters.ts';
 import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
@@ -51,6 +51,8 @@ export const isSpared = (
   row: number,
 ): boolean => {
   if (WINDOW.get.distinctPeers(view, row) <= 1) return false;
+  // Such a peer is not named anyway, and its address is needed to tell whether the source is at the same site.
+  if (WINDOW.get.topPeerShare(view, row) < SOLE_SHARE) return false;
   let main: Deed | undefined;
   let most = 1;
   for (const deed of DEEDS) {

@@ -3,6 +3,7 @@
  * harm cannot avoid a queue, in which its own requests wait too.
  */
 import { WINDOW } from '#proto/flow-batch.ts';
+import { serversOf } from '#proto/window.ts';
 import { C, FINE, FINE_BUCKETS, plus, sumOf } from './counters.ts';
 import type { Host } from './host.ts';
 import { isWeb, type Turn } from './turn.ts';
@@ -107,16 +108,16 @@ const isCoping = (host: Host, second: number): boolean => {
   );
 };
 
-/** A client that is this fast for one second is a flood, however well its server copes. */
+/** A client that is this fast at one server for one second is a flood, however well its server copes. */
 const FLOOD_PER_SECOND = 600;
 
-const isModerate = (client: Host, second: number): boolean => {
+const isModerate = (client: Host, second: number, servers: number): boolean => {
   const { connections, fetches } = client.repeats;
   // A short TLS connection counts as several requests.
   const isOfHandshakes = connections.hasHandshake && connections.length > fetches.length;
   const counter = isOfHandshakes ? C.handshakes : C.requests;
   for (let at = second - FINE_BUCKETS + 1; at <= second; at += 1) {
-    if (sumOf(client, FINE, at, at, counter) >= FLOOD_PER_SECOND) return false;
+    if (sumOf(client, FINE, at, at, counter) >= servers * FLOOD_PER_SECOND) return false;
   }
   return true;
 };
@@ -140,6 +141,7 @@ export const describeService = (windows: Known, host: Host, view: DataView, row:
   } else if (WINDOW.get.payloadBytes(view, row) === 0) {
     if (isTurningAway(host, second)) WINDOW.set.variedAnswers(view, row, 1);
   } else if (WINDOW.get.repeats(view, row) > 0 && !settings.repeatsBySize) {
-    if (isModerate(host, second) && isCoping(host, second)) WINDOW.set.repeats(view, row, 0);
+    const isHarmless = isModerate(host, second, serversOf(view, row)) && isCoping(host, second);
+    if (isHarmless) WINDOW.set.repeats(view, row, 0);
   }
 };

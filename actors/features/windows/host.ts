@@ -159,6 +159,9 @@ export type Host = Counted &
     /** A ring with the hashes of the newest refused requests, and the index of its next slot. */
     readonly refused: Uint32Array;
     refusedNext: number;
+    /** When a new request was last refused, and a hash of the ends of the newest refusal (refused-requests.ts). */
+    refusedSecond: number;
+    refusedEnds: number;
     readonly repeats: Repeats;
     readonly shedding: Shedding;
     /** How many more of its requests and connections count as a bot's in `botSecond` (bots.ts). */
@@ -227,6 +230,8 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     transfersDue: 0,
     refused: new Uint32Array(REFUSED_KEPT),
     refusedNext: 0,
+    refusedSecond: 0,
+    refusedEnds: 0,
     repeats: newRepeats(),
     shedding: newShedding(),
     answerClasses: 0,
@@ -275,7 +280,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.botSecond = host.fresh = host.freshUs = host.missedSecond = host.spareHandshakes = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
   host.refused.fill(0);
-  host.refusedNext = host.usualRepeats = host.usualSecond = 0;
+  host.refusedNext = host.refusedSecond = host.usualRepeats = host.usualSecond = 0;
   forgetRepeats(host.repeats);
   forgetShedding(host.shedding);
   host.signs = host.crowd = undefined;

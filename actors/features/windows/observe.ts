@@ -25,7 +25,7 @@ import {
 } from './failures.ts';
 import { countFragment, expectFragments } from './fragments.ts';
 import { followTransfers } from './ftp-transfers.ts';
-import { type Host, isNewRefusal, LENGTH_CLASSES, notePeer, TOP_PEERS } from './host.ts';
+import { type Host, LENGTH_CLASSES, notePeer, TOP_PEERS } from './host.ts';
 import { find } from './host-table.ts';
 import { heedCallout, heedIntrusion } from './intrusions.ts';
 import { noteArrival, openPool } from './leases.ts';
@@ -36,6 +36,7 @@ import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteVisit } from './outage.ts';
 import { isLateRequest, recallSynAck, swapRoles } from './overtaken.ts';
+import { countRefusedRequest } from './refused-requests.ts';
 import { noteRedirect, noteRepeat, takeFetchBack } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
 import { followRoutine, noteFleet } from './routines.ts';
@@ -122,9 +123,6 @@ const isSlowRequest = ({ segment }: Windows, turn: Turn): boolean =>
   segment.payloadBytes > 0 &&
   (isWeb(turn) || (segment.webMarks & PACKET_MARK.parts) !== 0);
 
-/** When a user is logged out, a single page causes a dozen requests that are redirected to the login. */
-const TO_LOGIN_WEIGHT = 0.25;
-
 /** Counts the packet's effect on its conversation. `host` is the initiator or the responder. */
 export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort: number): void => {
   const rst = !turn.fromInitiator && (windows.segment.tcpFlags & TCP_FLAG.rst) !== 0;
@@ -149,9 +147,7 @@ export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort:
     plus(host, C.requests);
     if (windows.segment.asksHome) plus(host, C.homeRequests);
   }
-  if (turn.refusedRequest !== 0 && isNewRefusal(host, turn.refusedRequest)) {
-    plus(host, C.refusedRequests, turn.isSentToLogin ? TO_LOGIN_WEIGHT : 1);
-  }
+  if (turn.refusedRequest !== 0) countRefusedRequest(host, windows.segment, turn);
   countLogins(windows, host, turn, servicePort);
 };
 
