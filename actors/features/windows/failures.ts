@@ -2,7 +2,7 @@
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, USER_PORT_FROM } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
-import { DHCP_SERVER } from '#proto/service-ports.ts';
+import { DHCP_SERVER, WEB_PORTS } from '#proto/service-ports.ts';
 import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { E, STATE } from './conversation.ts';
 import { isMutualAttempt } from './counterparts.ts';
@@ -97,8 +97,10 @@ const isToOwnClient = (windows: Windows, turn: Turn, peerHash: number, port: num
   const flags = turn.refused ? TCP_FLAG.rst : TCP_FLAG.ack;
   if ((p.tcpFlags & ~TCP_FLAG.fin) !== flags || port < USER_PORT_FROM) return false;
   const server = turn.fromInitiator ? p.sourceHash : p.destinationHash;
-  const service = hashOfPort(TCP, turn.fromInitiator ? p.sourcePort : p.destinationPort);
-  return isKept(windows, windows.ownServices, pair(peerHash, server), service);
+  const service = turn.fromInitiator ? p.sourcePort : p.destinationPort;
+  // The connection may be older than the sensor. A scanner learns of no service from such a segment.
+  if (port >= CLIENT_PORT_FROM && WEB_PORTS.has(service)) return true;
+  return isKept(windows, windows.ownServices, pair(peerHash, server), hashOfPort(TCP, service));
 };
 
 const TRACE_PORT = 33_434;
@@ -299,8 +301,8 @@ export const noteService = (
   const { second, protocol, sourceHash, destinationHash } = windows.segment;
   if (isPage(turn) && !isVisitor(windows, view, turn)) {
     const client = turn.fromInitiator ? sourceHash : destinationHash;
-    // An implant keeps its connection open too, which must not excuse a sweep of the site.
-    const servers = turn.closed ? ANY_SERVER : ANY_OUTSIDE;
+    // An implant gets responses from the Internet too, which must not excuse a sweep of the site.
+    const servers = turn.closed && isOneHouse(windows.segment, view) ? ANY_SERVER : ANY_OUTSIDE;
     acquaint(windows.services, pair(client, servers), mix(port), second);
   }
   if (!isSuccess(turn, protocol)) return;
