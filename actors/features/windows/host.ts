@@ -154,6 +154,8 @@ export type Host = Counted &
     hopProbes: number;
     /** The host's unanswered packets, each of which may cause an ICMP error (reports.ts). */
     reportsDue: number;
+    /** How many of its other packets may still cause an ICMP error (reports.ts). */
+    reportsPossible: number;
     /** Connections for FTP transfers that it may still open (ftp-transfers.ts). */
     transfersDue: number;
     /** A ring with the hashes of the newest refused requests, and the index of its next slot. */
@@ -227,6 +229,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     hopTtl: 0,
     hopProbes: 0,
     reportsDue: 0,
+    reportsPossible: 0,
     transfersDue: 0,
     refused: new Uint32Array(REFUSED_KEPT),
     refusedNext: 0,
@@ -279,6 +282,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.datagramLoginSecond = host.strangerSecond = host.firstRefusal = host.typosDue = 0;
   host.botSecond = host.fresh = host.freshUs = host.missedSecond = host.spareHandshakes = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
+  host.reportsPossible = 0;
   host.refused.fill(0);
   host.refusedNext = host.refusedSecond = host.usualRepeats = host.usualSecond = 0;
   forgetRepeats(host.repeats);

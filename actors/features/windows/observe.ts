@@ -38,7 +38,7 @@ import { noteVisit } from './outage.ts';
 import { isLateRequest, recallSynAck, swapRoles } from './overtaken.ts';
 import { countRefusedRequest } from './refused-requests.ts';
 import { noteRedirect, noteRepeat, takeFetchBack } from './repeats.ts';
-import { countReport, expectReport } from './reports.ts';
+import { allowForReport, countReport, expectReport } from './reports.ts';
 import { followRoutine, noteFleet } from './routines.ts';
 import { isSought, noteSearch } from './searches.ts';
 import { readSegment, type Segment } from './segment.ts';
@@ -312,6 +312,7 @@ const converse = (
   turn.isRoutine = followRoutine(windows, view, turn);
   noteFleet(windows, view, turn);
   if (sender !== undefined) followTransfers(windows, sender, turn);
+  if (sender !== undefined) allowForReport(sender, p, turn);
   noteSharer(windows, view, turn);
   watchBorder(windows.border, p, turn, view);
   if (p.protocol === UDP) {

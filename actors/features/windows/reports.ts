@@ -26,6 +26,26 @@ export const expectReports = (host: Host, packets: number): void => {
   host.reportsDue = Math.min(EXPECTED_OF_FLOWS_MAX, host.reportsDue + packets);
 };
 
+const TCP = 6;
+/** Hardly any path is too narrow for a packet of this size (RFC 8200, 5). */
+const FITTING_BYTES_MAX = 1_280;
+
+/**
+ * Answered conversations cause errors too: a response comes after its socket has closed, a stream outlasts its receiver, mtr lets its
+ * pings expire, and large segments do not fit into a tunnel.
+ */
+export const allowForReport = (sender: Host, p: Segment, turn: Turn): void => {
+  if (turn.unanswered || (p.protocol === TCP && p.ipBytes <= FITTING_BYTES_MAX)) return;
+  if (sender.reportsPossible < EXPECTED_MAX) sender.reportsPossible += 1;
+};
+
+/** Such errors still count, because a busy server sends enough packets to excuse a large flood. */
+const POSSIBLE_WEIGHT = 1 / 16;
+
+/** Whether the message says that a packet was undeliverable, too large or expired. */
+const isError = ({ protocol, icmpType }: Segment): boolean =>
+  protocol === ICMP6 ? icmpType >= 1 && icmpType <= 3 : icmpType === 3 || icmpType === 11;
+
 /** Multicast listener reports (RFC 2710, RFC 3810), and solicitations of routers and neighbours (RFC 4861). */
 const TO_GROUPS: ReadonlySet<number> = new Set([131, 132, 133, 135, 143]);
 /** Neighbour solicitations and advertisements. */
@@ -53,7 +73,9 @@ export const unexpectedOf = (
   if (host === undefined) return count;
   const expected = Math.min(count, host.reportsDue);
   host.reportsDue -= expected;
-  return count - expected;
+  const possible = isError(segment) ? Math.min(count - expected, host.reportsPossible) : 0;
+  host.reportsPossible -= possible;
+  return count - expected - possible * (1 - POSSIBLE_WEIGHT);
 };
 
 /** Adds the current ICMP message to its receiver's window, unless it was expected. */
