@@ -140,9 +140,14 @@ export const isAmplified = (
   return !isInternalAt(home, view, destinationAt, sourceAt);
 };
 
+/** The clients of IKE and NTP send from the port of the service, so only the answer shows that a datagram was a request. */
+export const isBetweenPeers = (p: Segment): boolean =>
+  p.protocol === UDP && p.sourcePort === p.destinationPort;
+
 /**
  * Withdraws a DNS response that counted as reflected because the sensor saw it before its query, which is the current datagram. A
- * resolver answers from its cache within a fraction of a millisecond, so a small delay of one direction is enough for that.
+ * resolver answers from its cache within a fraction of a millisecond, so a small delay of one direction is enough for that. A request
+ * between peers is withdrawn likewise when it is answered.
  */
 export const takeBackReflection = (
   windows: Windows,

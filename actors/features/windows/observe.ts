@@ -10,7 +10,7 @@ import { countService } from './coping.ts';
 import { isMutualAttempt } from './counterparts.ts';
 import { C, plus } from './counters.ts';
 import { countCrafted } from './crafted.ts';
-import { isAmplified, takeBackReflection, weighDatagram } from './datagrams.ts';
+import { isAmplified, isBetweenPeers, takeBackReflection, weighDatagram } from './datagrams.ts';
 import { countDealing, countPorts, countSender } from './dealings.ts';
 import {
   countFailure,
@@ -279,7 +279,8 @@ const onAnswer = (windows: Windows, view: DataView, row: number, turn: Turn): vo
   countParties(windows, view, beginner, target, turn);
   if (!turn.answered) return;
   const asks = windows.segment.protocol === UDP && isQuestion(view, row);
-  if (asks) takeBackReflection(windows, view, turn, isUnusualType(view, row), [beginner, target]);
+  if (asks || isBetweenPeers(windows.segment))
+    takeBackReflection(windows, view, turn, isUnusualType(view, row), [beginner, target]);
   if (isLateRequest(windows.connections, windows.segment, turn, asks)) {
     swapRoles(windows.connections, windows.segment, turn);
   }
