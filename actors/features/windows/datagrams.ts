@@ -18,7 +18,7 @@ import { C, plus } from './counters.ts';
 import { areKnownPeers, hasCalled, isServed, TFTP } from './failures.ts';
 import type { Host } from './host.ts';
 import { silenceWeight } from './one-way.ts';
-import { isSought, isToSearcher } from './searches.ts';
+import { isSought, isToSearcher, noteSearch } from './searches.ts';
 import type { Segment } from './segment.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
@@ -88,6 +88,7 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
   }
   if (!turn.unanswered) return 0;
   noteCounterpart(windows);
+  if (isToSubnet(windows.segment, view)) noteSearch(windows, true);
   const isWanted = isStreamUnderWay(windows, view, turn) || isMutual(windows);
   // A stream keeps its lowest weight, because it may last for days and the reason for that weight expires after an hour.
   const lightest = isWanted ? CALLED_WEIGHT : weights[turn.at + E.lightest] || 1;

@@ -16,12 +16,15 @@ const ANSWERED_WITHIN_S = 120;
 /** Echo, daytime, QOTD, chargen, NTP and memcached. A request to all hosts at these ports is a fraggle attack rather than a search. */
 const NEVER_SOUGHT: ReadonlySet<number> = new Set([7, 13, 17, 19, 123, 11211]);
 
-/** Remembers the sender of the current datagram or flow, which goes to a group. */
-export const noteSearch = ({ searches, segment: p }: Windows): void => {
+/**
+ * Remembers the sender of the current datagram or flow, which goes to a group. A broadcast to a subnet may have been routed there with
+ * a spoofed source, so its answers still count as amplification.
+ */
+export const noteSearch = ({ searches, segment: p }: Windows, isToSubnet = false): void => {
   if (NEVER_SOUGHT.has(p.destinationPort)) return;
   const searcher = pair(p.sourceHash, p.sourcePort);
   acquaint(searches, searcher, mix(ANY_PORT), p.second);
-  acquaint(searches, searcher, mix(p.destinationPort), p.second);
+  if (!isToSubnet) acquaint(searches, searcher, mix(p.destinationPort), p.second);
 };
 
 /** A search does not leave its site, so nothing from outside answers it. */
