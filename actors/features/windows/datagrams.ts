@@ -12,6 +12,7 @@ import {
   isOneHouse,
   RETRY_WEIGHT,
 } from './acquaintances.ts';
+import { followCall } from './calls.ts';
 import { E } from './conversation.ts';
 import { isMutual, noteCounterpart } from './counterparts.ts';
 import { C, plus } from './counters.ts';
@@ -28,10 +29,18 @@ const UNDER_WAY_S = 1;
 /** The largest step in sequence numbers that packet loss in a stream explains. */
 const LOST_MAX = 64;
 
+/** Whether the current datagram continues an audio, video or tunnel stream. Floods neither number their packets nor frame them as video. */
+const continuesStream = ({ connections: { words }, segment }: Windows, { at }: Turn): boolean => {
+  const ahead = segment.sequence - words[at + E.expected]!;
+  words[at + E.expected] = segment.sequence;
+  // Random bytes may look like video framing once, but hardly twice in a row.
+  if (segment.sequence === UNNUMBERED_STREAM) return ahead === 0;
+  return ahead > 0 && ahead <= LOST_MAX;
+};
+
 /**
- * Whether the current datagram continues an audio, video or tunnel stream that began before the sensor started, so that its setup was
- * not seen. Floods neither number their packets nor frame them as video. The same holds after a gap, but only within the site, because
- * an attacker can feign a gap on an idle link.
+ * Whether the stream began before the sensor started, so that its setup was not seen. The same holds after a gap, but only within the
+ * site, because an attacker can feign a gap on an idle link.
  */
 const isStreamUnderWay = (
   { connections, segment, firstSecond, gaps }: Windows,
@@ -42,12 +51,7 @@ const isStreamUnderWay = (
   const beganSecond = words[at + E.firstSecond]!;
   const isAfterGap =
     Math.abs(beganSecond - gaps.endSecond) <= UNDER_WAY_S && isOneHouse(segment, view);
-  if (beganSecond - firstSecond > UNDER_WAY_S && !isAfterGap) return false;
-  const ahead = segment.sequence - words[at + E.expected]!;
-  words[at + E.expected] = segment.sequence;
-  // Random bytes may look like video framing once, but hardly twice in a row.
-  if (segment.sequence === UNNUMBERED_STREAM) return ahead === 0;
-  return ahead > 0 && ahead <= LOST_MAX;
+  return beganSecond - firstSecond <= UNDER_WAY_S || isAfterGap;
 };
 
 const UDP = 17;
@@ -89,10 +93,12 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
   if (!turn.unanswered) return 0;
   noteCounterpart(windows);
   if (isToSubnet(windows.segment, view)) noteSearch(windows, true);
-  const isWanted = isStreamUnderWay(windows, view, turn) || isMutual(windows);
+  const isStream = continuesStream(windows, turn);
+  const ofCall = isStream && followCall(windows, view, turn) ? ACQUAINTED_WEIGHT : 1;
+  const isWanted = (isStream && isStreamUnderWay(windows, view, turn)) || isMutual(windows);
   // A stream keeps its lowest weight, because it may last for days and the reason for that weight expires after an hour.
   const lightest = isWanted ? CALLED_WEIGHT : weights[turn.at + E.lightest] || 1;
-  const weight = Math.min(weightOfEnds(windows, view, turn), lightest);
+  const weight = Math.min(weightOfEnds(windows, view, turn), lightest, ofCall);
   weights[turn.at + E.lightest] = weight;
   weights[at] = before + weight;
   return weight;

@@ -5,6 +5,7 @@ import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { noteAnswerSize } from './answer-sizes.ts';
 import { handshakeTurns, isBare } from './bare-sessions.ts';
 import { countBot } from './bots.ts';
+import { noteSignalling } from './calls.ts';
 import { follow } from './connections.ts';
 import { countService } from './coping.ts';
 import { isMutualAttempt } from './counterparts.ts';
@@ -314,6 +315,7 @@ const converse = (
   noteFleet(windows, view, turn);
   if (sender !== undefined) followTransfers(windows, sender, turn);
   if (sender !== undefined) allowForReport(sender, p, turn);
+  noteSignalling(windows, turn);
   noteSharer(windows, view, turn);
   watchBorder(windows.border, p, turn, view);
   if (p.protocol === UDP) {

@@ -1,0 +1,43 @@
+/**
+ * SIP sets up audio that may flow in one direction only: music on hold, announcements, or the copies for a recorder. It often comes
+ * from another address than the signalling does.
+ */
+import { acquaint, areAcquainted } from './acquaintances.ts';
+import { E } from './conversation.ts';
+import { unmarkFailure } from './host.ts';
+import { find } from './host-table.ts';
+import { hashOfPort } from './segment.ts';
+import { mix } from './sketch.ts';
+import type { Turn } from './turn.ts';
+import type { Windows } from './windows.ts';
+
+const SIP = 5_060;
+const SIP_TLS = 5_061;
+/** Replaces the hash of a port to mean that a host takes calls. */
+const TAKES_CALLS = mix(2 ** 19 + 1);
+
+/** Remembers both hosts if the current packet is a response of SIP. */
+export const noteSignalling = ({ services, segment: p }: Windows, turn: Turn): void => {
+  if (p.sourcePort !== SIP && p.sourcePort !== SIP_TLS) return;
+  if (turn.fromInitiator || turn.stray || p.payloadBytes === 0) return;
+  acquaint(services, p.sourceHash, TAKES_CALLS, p.second);
+  acquaint(services, p.destinationHash, TAKES_CALLS, p.second);
+};
+
+/** A scan for open RTP ports numbers its probes too, but leaves each port sooner. */
+const SETTLED_S = 2;
+
+/** Follows a datagram that continues an unanswered stream, and returns whether its receiver takes calls. */
+export const followCall = (
+  { services, sources, connections, segment: p }: Windows,
+  view: DataView,
+  turn: Turn,
+): boolean => {
+  if (!areAcquainted(services, p.destinationHash, TAKES_CALLS, p.second)) return false;
+  const seconds = p.second - connections.words[turn.at + E.firstSecond]!;
+  if (seconds !== SETTLED_S || turn.idleSeconds !== 1) return true;
+  const sender = find(sources, p.sourceHash, view, p.sourceAt);
+  const port = hashOfPort(p.protocol, p.destinationPort);
+  if (sender !== undefined) unmarkFailure(sender, p.destinationHash, port, false);
+  return true;
+};
