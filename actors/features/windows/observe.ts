@@ -37,6 +37,7 @@ import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteVisit } from './outage.ts';
 import { isLateRequest, recallSynAck, swapRoles } from './overtaken.ts';
+import { followRecursion } from './recursion.ts';
 import { countRefusedRequest } from './refused-requests.ts';
 import { noteRedirect, noteRepeat, takeFetchBack } from './repeats.ts';
 import { allowForReport, countReport, expectReport } from './reports.ts';
@@ -322,6 +323,8 @@ const converse = (
     turn.unheard = weighDatagram(windows, view, turn);
     if (isMutualAttempt(windows, turn)) withdrawAttempt(windows, view);
     noteFileWish(windows);
+    if (turn.attempt && sender !== undefined && isQuestion(view, row))
+      turn.isRoutine ||= followRecursion(windows, view, row, sender);
     if (isGroup(view, p.destinationAt)) noteSearch(windows);
     if (isAnswer(view, row)) noteNames(windows);
     if (isNewlyLost(windows, view, row)) {

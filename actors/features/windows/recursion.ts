@@ -1,0 +1,32 @@
+/**
+ * A resolver whose uplink or IPv6 route fails asks hundreds of name servers in vain, but only a few for each domain. A scan for open
+ * resolvers asks all of its targets for the same domain.
+ */
+import { PACKET } from '#proto/flow-batch.ts';
+import { isOneHouse } from './acquaintances.ts';
+import type { Host } from './host.ts';
+import { pair } from './sketch.ts';
+import { isOwnAt } from './uplink.ts';
+import type { Windows } from './windows.ts';
+
+const DNS = 53;
+/** The root and the largest top-level domains have this many name servers. */
+const SERVERS_MAX = 13;
+
+/** Follows the DNS query in `row`, and returns whether it leaves the site and is not for a domain that dominates its sender's queries. */
+export const followRecursion = (
+  { uplinks, segment: p }: Windows,
+  view: DataView,
+  row: number,
+  host: Host,
+): boolean => {
+  if (p.destinationPort !== DNS || isOneHouse(p, view)) return false;
+  if (!isOwnAt(uplinks, p.home, view, p.sourceAt)) return false;
+  if (isOwnAt(uplinks, p.home, view, p.destinationAt)) return false;
+  const domain = pair(PACKET.get.domainHead(view, row), PACKET.get.domainTail(view, row));
+  // This is the majority vote of Boyer and Moore. The lead is limited, so that an old majority soon gives way.
+  if (host.domainLead === 0) host.domain = domain;
+  const isLeading = domain === host.domain;
+  host.domainLead = Math.min(2 * SERVERS_MAX, host.domainLead + (isLeading ? 1 : -1));
+  return !isLeading || host.domainLead <= SERVERS_MAX;
+};
