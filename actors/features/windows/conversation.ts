@@ -83,7 +83,7 @@ export const E = {
   lightest: 11,
   /** TLS to a service other than the web reuses the word for the number of the client's turns. */
   turns: 11,
-  /** TLS to the web reuses the word to mark a connection that carries HTTP/2 (stalls.ts). */
+  /** TLS to the web reuses the word to mark a connection that carries HTTP/2, or maybe a WebSocket (stalls.ts). */
   http2: 11,
   /** ICMP reuses the word: 1 if the first message was an echo reply. */
   beganWithReply: 11,

@@ -26,6 +26,7 @@ import {
 } from './failures.ts';
 import { countFragment, expectFragments } from './fragments.ts';
 import { followTransfers } from './ftp-transfers.ts';
+import { followHeartbeat } from './heartbeats.ts';
 import { type Host, LENGTH_CLASSES, notePeer, TOP_PEERS } from './host.ts';
 import { find } from './host-table.ts';
 import { heedCallout, heedIntrusion } from './intrusions.ts';
@@ -186,6 +187,8 @@ const countParties = (
     if (turn.isOvertaken && !ahead) noteOvertaken(beginner, p.second);
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);
     if (hasNews) countTurn(windows, beginner, turn, port);
+    if (isSlowRequest(windows, turn) && followHeartbeat(windows.connections, p, beginner))
+      plus(beginner, C.slowRequests, -1);
     if (hasNews) countService(beginner, turn, p.payloadBytes);
     if (turn.asked || turn.closed) {
       noteRepeat(beginner.repeats, p, turn, windows.settings.repeatsBySize);

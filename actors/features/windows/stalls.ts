@@ -134,6 +134,19 @@ const showsHttp2 = ({ words, turn }: Connections, at: number, p: Segment): boole
   TLS_WEB_PORTS.has(turn.fromInitiator ? p.destinationPort : p.sourcePort) &&
   (!turn.fromInitiator || words[at + E.answered]! > 0);
 
+/** Another mark in `E.http2`: the TLS server had the last word before a pause, with a response or only with its session tickets. */
+const REPLIED = HTTP2 + 1;
+
+const followsReply = (table: Connections, at: number, p: Segment): boolean =>
+  isWordAfterPause(table, p) &&
+  table.words[at + E.answered]! > 0 &&
+  table.words[at + E.speech] === SPEECH.secret &&
+  TLS_WEB_PORTS.has(p.destinationPort);
+
+/** Whether the connection may be a WebSocket over TLS, because its server may have accepted the request. */
+export const mayBeUpgraded = ({ words }: Connections, at: number): boolean =>
+  words[at + E.http2] === REPLIED;
+
 /** Updates the wait state for payload that does not begin a stall. The rest of an error page changes nothing. */
 const heedWords = (table: Connections, at: number, p: Segment): void => {
   const { words, turn } = table;
@@ -145,6 +158,7 @@ const heedWords = (table: Connections, at: number, p: Segment): void => {
       !turn.fromInitiator && turn.idleSeconds <= AT_ONCE_S && p.speech !== SPEECH.webError;
     setWait(words, at, turn.resumed ? WAIT.none : WAIT.stalled);
   } else if (turn.fromInitiator) {
+    if (!turn.isHttp2 && followsReply(table, at, p)) words[at + E.http2] = REPLIED;
     if (wait === WAIT.added && !isCancel(p)) return;
     setWait(words, at, isDrip(table, at, p) ? WAIT.added : WAIT.none);
   } else if (p.speech === SPEECH.webError) setWait(words, at, WAIT.refused);
