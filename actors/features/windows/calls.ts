@@ -14,7 +14,9 @@ import type { Windows } from './windows.ts';
 const SIP = 5_060;
 const SIP_TLS = 5_061;
 /** Replaces the hash of a port to mean that a host takes calls. */
-const TAKES_CALLS = mix(2 ** 19 + 1);
+const TAKES_CALLS = mix(2 ** 19 + 2);
+/** The weight of a datagram of a call. An exchange may have a hundred on hold, each with 50 a second. */
+export const CALL_WEIGHT = 1 / 64;
 
 /** Remembers both hosts if the current packet is a response of SIP. */
 export const noteSignalling = ({ services, segment: p }: Windows, turn: Turn): void => {

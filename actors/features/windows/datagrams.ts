@@ -12,7 +12,7 @@ import {
   isOneHouse,
   RETRY_WEIGHT,
 } from './acquaintances.ts';
-import { followCall } from './calls.ts';
+import { CALL_WEIGHT, followCall } from './calls.ts';
 import { E } from './conversation.ts';
 import { isMutual, noteCounterpart } from './counterparts.ts';
 import { C, plus } from './counters.ts';
@@ -94,7 +94,7 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
   noteCounterpart(windows);
   if (isToSubnet(windows.segment, view)) noteSearch(windows, true);
   const isStream = continuesStream(windows, turn);
-  const ofCall = isStream && followCall(windows, view, turn) ? ACQUAINTED_WEIGHT : 1;
+  const ofCall = isStream && followCall(windows, view, turn) ? CALL_WEIGHT : 1;
   const isWanted = (isStream && isStreamUnderWay(windows, view, turn)) || isMutual(windows);
   // A stream keeps its lowest weight, because it may last for days and the reason for that weight expires after an hour.
   const lightest = isWanted ? CALLED_WEIGHT : weights[turn.at + E.lightest] || 1;
