@@ -14,13 +14,22 @@ const SLOWLORIS_BYTES = 30;
 const VARIED = -1;
 /** As long as the window in which slow requests are counted. */
 const KEPT_S = 60;
+/** Random headers are hardly ever alike more often in a row. */
+const BY_CHANCE_MAX = 40;
 
-/** Follows the segment `p`, with which `client` seems to stall a request, and returns whether it may be a heartbeat. */
-export const followHeartbeat = (table: Connections, p: Segment, client: Host): boolean => {
+/**
+ * Follows the segment `p`, which has counted as a slow request of `client`, and returns the correction of that count. A heartbeat is
+ * taken back, and counts after all if a piece of another size follows.
+ */
+export const followHeartbeat = (table: Connections, p: Segment, client: Host): number => {
   const bytes = p.payloadBytes;
-  if (!mayBeUpgraded(table, table.turn.at)) return false;
-  const isAlike = bytes === client.beatBytes || p.second - client.beatSecond > KEPT_S;
-  client.beatBytes = isAlike ? bytes : VARIED;
+  if (!mayBeUpgraded(table, table.turn.at)) return 0;
+  const isFirst = p.second - client.beatSecond > KEPT_S;
+  const excused = isFirst ? 0 : client.beats;
+  const isFrame = bytes >= FRAME_BYTES_MIN && bytes !== SLOWLORIS_BYTES;
+  const isBeat = isFrame && (isFirst || bytes === client.beatBytes);
+  client.beatBytes = isBeat ? bytes : VARIED;
   client.beatSecond = p.second;
-  return isAlike && bytes >= FRAME_BYTES_MIN && bytes !== SLOWLORIS_BYTES;
+  client.beats = isBeat ? Math.min(BY_CHANCE_MAX, excused + 1) : 0;
+  return isBeat ? -1 : excused;
 };

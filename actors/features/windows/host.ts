@@ -159,7 +159,8 @@ export type Host = Counted &
     /** The hash of the domain that it mostly asks external servers for, and its lead over the others (recursion.ts). */
     domain: number;
     domainLead: number;
-    /** The size of its possible heartbeats, and the second of the newest (heartbeats.ts). */
+    /** The number and size of its possible heartbeats, and the second of the newest (heartbeats.ts). */
+    beats: number;
     beatBytes: number;
     beatSecond: number;
     /** Connections for FTP transfers that it may still open (ftp-transfers.ts). */
@@ -238,6 +239,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     reportsPossible: 0,
     domain: 0,
     domainLead: 0,
+    beats: 0,
     beatBytes: 0,
     beatSecond: 0,
     transfersDue: 0,
@@ -292,7 +294,8 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.datagramLoginSecond = host.strangerSecond = host.firstRefusal = host.typosDue = 0;
   host.botSecond = host.fresh = host.freshUs = host.missedSecond = host.spareHandshakes = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
-  host.reportsPossible = host.domain = host.domainLead = host.beatBytes = host.beatSecond = 0;
+  host.reportsPossible = host.domain = host.domainLead = 0;
+  host.beats = host.beatBytes = host.beatSecond = 0;
   host.refused.fill(0);
   host.refusedNext = host.refusedSecond = host.usualRepeats = host.usualSecond = 0;
   forgetRepeats(host.repeats);

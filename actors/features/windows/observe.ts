@@ -187,8 +187,8 @@ const countParties = (
     if (turn.isOvertaken && !ahead) noteOvertaken(beginner, p.second);
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);
     if (hasNews) countTurn(windows, beginner, turn, port);
-    if (isSlowRequest(windows, turn) && followHeartbeat(windows.connections, p, beginner))
-      plus(beginner, C.slowRequests, -1);
+    if (isSlowRequest(windows, turn))
+      plus(beginner, C.slowRequests, followHeartbeat(windows.connections, p, beginner));
     if (hasNews) countService(beginner, turn, p.payloadBytes);
     if (turn.asked || turn.closed) {
       noteRepeat(beginner.repeats, p, turn, windows.settings.repeatsBySize);
