@@ -26,13 +26,14 @@ test.each([
   },
 );
 
-test('an open connection to the Internet does not excuse a sweep of the site', async () => {
+test.each(['open', 'closed'])('an external page (%s) excuses no local sweep', async (state) => {
   const found = await threatsOf((scene) => {
     const ends = { client: scene.inside(20), port: 443 };
     const line = talk(scene, { ...ends, server: scene.outside(), atUs: scene.beganUs });
     line.open();
     line.say('client', 517, '\x16\x03\x01');
     line.say('server', 4_000, '\x16\x03\x03');
+    if (state === 'closed') line.close('client');
     for (let i = 0; i < 60; i += 1) {
       const atUs = scene.beganUs + 2e6 + i * 50_000;
       talk(scene, { ...ends, server: scene.inside(30 + i), atUs }).open();
