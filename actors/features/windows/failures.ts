@@ -98,8 +98,9 @@ const isToOwnClient = (windows: Windows, turn: Turn, peerHash: number, port: num
   if ((p.tcpFlags & ~TCP_FLAG.fin) !== flags || port < USER_PORT_FROM) return false;
   const server = turn.fromInitiator ? p.sourceHash : p.destinationHash;
   const service = turn.fromInitiator ? p.sourcePort : p.destinationPort;
-  // The connection may be older than the sensor. A scanner learns of no service from such a segment.
-  if (port >= CLIENT_PORT_FROM && WEB_PORTS.has(service)) return true;
+  // An unknown client may have connected before the sensor started. A scanner finds no service with such a segment.
+  const isOfWeb = port >= CLIENT_PORT_FROM && WEB_PORTS.has(service);
+  if (isOfWeb && !hasCalled(windows, peerHash, server)) return true;
   return isKept(windows, windows.ownServices, pair(peerHash, server), hashOfPort(TCP, service));
 };
 
