@@ -3,10 +3,11 @@
  * failures are counted over an hour.
  */
 
-import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
+import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
-import { pairDigitsAt } from '#proto/known-addresses.ts';
-import { holds } from '#proto/lru.ts';
+import { USER_PORT_FROM } from '#proto/ip.ts';
+import { digitsAt, pairDigitsAt } from '#proto/known-addresses.ts';
+import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { isInternalAt } from '#proto/private-networks.ts';
 import { isAttempt } from '../habits/attempts.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
@@ -19,8 +20,15 @@ type Asked = {
   before: readonly number[];
 };
 
-export type InVain = { readonly pairs: Kept<Asked> };
-export const newInVain = (pairsMax: number): InVain => ({ pairs: newKept(pairsMax) });
+export type InVain = {
+  readonly pairs: Kept<Asked>;
+  /** By client, server and the server's port, when a connection from a port up to PORT_MAX was last active, s. */
+  readonly clients: Lru<string, number>;
+};
+export const newInVain = (pairsMax: number): InVain => ({
+  pairs: newKept(pairsMax),
+  clients: newLru(),
+});
 
 const HOUR_S = 3_600;
 /** Monitors check at least every five minutes. */
@@ -39,17 +47,48 @@ const UNUSABLE =
   FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown | FLOW_MARK.oneWay | FLOW_MARK.excerpt;
 const { get, size, offset } = FLOW;
 
+/** TCP sends its first keep-alive after two hours by default. */
+const IDLE_MAX_S = 3 * HOUR_S;
+
+/** NAT routers and old systems connect from the same ports that a scanner tries. */
+const noteClient = ({ pairs, clients }: InVain, view: DataView, row: number): void => {
+  const port = get.sourcePort(view, row);
+  if (port < USER_PORT_FROM || port > PORT_MAX || flowHandshake(view, row) !== 'complete') return;
+  const key = `${pairDigitsAt(view, row * size + offset.source)}${get.destinationPort(view, row)}`;
+  touch(clients, key, get.lastUs(view, row) / 1e6, pairs.sizeMax);
+};
+
+/** Whether a service closes or probes an idle connection of such a client. */
+const isToOwnClient = (
+  { clients }: InVain,
+  view: DataView,
+  row: number,
+  vectors: Float32Array,
+): boolean => {
+  if (flowHandshake(view, row) !== 'none' || get.destinationPort(view, row) < USER_PORT_FROM)
+    return false;
+  if (!(vectors[row * FEATURE_COUNT + F.ack_flag_cnt]! > 0)) return false;
+  const at = row * size;
+  const hosts = digitsAt(view, at + offset.destination) + digitsAt(view, at + offset.source);
+  const activeS = peek(clients, `${hosts}${get.sourcePort(view, row)}`);
+  return activeS !== undefined && Math.abs(get.firstUs(view, row) / 1e6 - activeS) <= IDLE_MAX_S;
+};
+
 /** Returns the number of ports that the source failed to reach on this target within an hour, if it reaches the limit. */
 export const tryPort = (
-  { pairs }: InVain,
+  inVain: InVain,
   home: HomeNetworks,
   view: DataView,
   row: number,
   vectors: Float32Array,
 ): number | undefined => {
+  if (get.protocol(view, row) !== TCP) return undefined;
+  noteClient(inVain, view, row);
   const port = get.destinationPort(view, row);
-  if (get.protocol(view, row) !== TCP || port > PORT_MAX || port === 0) return undefined;
+  if (port > PORT_MAX || port === 0) return undefined;
   if ((get.marks(view, row) & UNUSABLE) !== 0 || !isAttempt(view, row, vectors)) return undefined;
+  if (isToOwnClient(inVain, view, row, vectors)) return undefined;
+  const { pairs } = inVain;
   const isServed = flowHandshake(view, row) === 'complete';
   const at = row * size;
   const key = pairDigitsAt(view, at + offset.source);

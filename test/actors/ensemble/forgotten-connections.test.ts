@@ -28,3 +28,37 @@ test.each([
   });
   expect(found).toEqual(threats);
 });
+
+const LATE_FINS = {
+  fromPort: 443,
+  firstPort: 1_024,
+  usedPort: 1_024,
+  flags: fin | ack,
+  idleS: 7_200,
+};
+
+test.each([
+  ['FINs', {}, []],
+  ['keep-alives', { flags: ack }, []],
+  ['SYNs', { flags: syn }, ['port_scan']],
+  ['FINs without an ACK', { flags: fin }, ['port_scan']],
+  ['FINs from another port', { fromPort: 80 }, ['port_scan']],
+  ['FINs to the ports of services', { firstPort: 1 }, ['port_scan']],
+  ['FINs to lower ports than it uses', { usedPort: 50_000 }, ['port_scan']],
+  ['FINs after four hours', { idleS: 14_400 }, ['port_scan']],
+])('once a minute, a server sends a NAT router %s', async (_, over, threats) => {
+  const { fromPort, firstPort, usedPort, flags, idleS } = { ...LATE_FINS, ...over };
+  const found = await threatsOf((scene) => {
+    const [client, server] = [scene.outside(), scene.inside(9)];
+    for (let i = 0; i < 20; i += 1) {
+      const atUs = scene.beganUs + i * 61e6;
+      const line = talk(scene, { client, server, port: 443, clientPort: usedPort + i, atUs });
+      line.open();
+      line.say('client', 300 + 200 * i);
+      line.say('server', 30_000);
+      const ends = { from: server, to: client, fromPort, toPort: firstPort + i };
+      scene.packets.push({ ...ends, protocol: TCP, timeUs: atUs + idleS * 1e6, flags });
+    }
+  });
+  expect(found).toEqual(threats);
+});
