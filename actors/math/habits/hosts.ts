@@ -179,6 +179,9 @@ export const isRare = (hosts: Hosts, place: string, host: string): boolean => {
   return !isPopularNow(hosts, peek(hosts.audiences, place)!);
 };
 
+/** The key of a host is its address in hexadecimal, with IPv4 mapped into IPv6. */
+const isV4Key = (key: string): boolean => key.startsWith('00000000000000000000ffff');
+
 /**
  * Whether `place` is popular among the present hosts that contact other networks at all. Printers, cameras and telephones that never
  * do would make the cloud storage of a whole office rare. This may visit every host, so it is asked only before an accusation.
@@ -188,12 +191,16 @@ export const isPopularAmongOutbound = (
   place: string,
 ): boolean => {
   const nowS = watchedNow(clock);
-  const visitors = presentIn(peek(audiences, place) ?? [], known, nowS);
-  let outbound = 0;
-  return known.values.every((host) => {
+  const audience = peek(audiences, place) ?? [];
+  const visitors = presentIn(audience, known, nowS);
+  const isV4Only = audience.every(isV4Key);
+  const outbound = { v4: 0, v6: 0 };
+  return known.values.every((host, slot) => {
     // Only an external contact sets the hour.
-    if (host.hour !== 0 && !hasLeft(host, nowS)) outbound += 1;
-    return visitors > rareMaxOf(outbound);
+    if (host.hour !== 0 && !hasLeft(host, nowS))
+      outbound[isV4Key(known.keys[slot]!) ? 'v4' : 'v6'] += 1;
+    // A dual-stack machine must count once. IPv6 is never counted alone, because at many sites only a few machines have it.
+    return visitors > rareMaxOf(Math.max(outbound.v4, isV4Only ? 0 : outbound.v6));
   });
 };
 

@@ -4,10 +4,17 @@
  * service.
  */
 import { peek } from '#proto/lru.ts';
-import { watchedAt } from './clock.ts';
+import { isWithin, watchedAt } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
-import { type Host, type Hosts, isPopularAmongOutbound, isRare, POPULAR_FROM } from './hosts.ts';
+import {
+  type Host,
+  type Hosts,
+  isPopularAmongOutbound,
+  isRare,
+  MARK_LASTS_S,
+  POPULAR_FROM,
+} from './hosts.ts';
 import { favourAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
 /** The payload between a host and an external network, in the current and the previous hour. */
@@ -19,6 +26,8 @@ type Exchange = {
   downBefore: number;
   /** The first hour in which the host uploaded a megabyte there, and the most in any hour. */
   uploaded?: { readonly sinceHour: number; peakBytes: number };
+  /** The latest series of such uploads, in capture time, s. `heir` is the address that has taken it over. */
+  run?: { readonly beganS: number; endedS: number; heir?: string };
   isReported?: boolean;
 };
 
@@ -26,7 +35,8 @@ export type Uploads = { readonly exchanges: Kept<Exchange> };
 export const newUploads = (pairsMax: number): Uploads => ({ exchanges: newKept(pairsMax) });
 
 const HOUR_S = 3_600;
-const JUDGED_AFTER_S = 24 * HOUR_S;
+const DAY_S = 24 * HOUR_S;
+const JUDGED_AFTER_S = DAY_S;
 /** The largest hourly upload decays by this factor each hour. It halves in six days, so weekly backups are remembered. */
 const FADING = 0.995;
 /** An upload must be these multiples of the host's largest earlier hour, and of the bytes received. */
@@ -76,7 +86,42 @@ const sharedPeakOf = (
   return peaks.length > POPULAR_FROM ? Math.max(...peaks) : 0;
 };
 
-const noteUpload = (exchange: Exchange): void => {
+/** Daylight-saving time moves a scheduled job by an hour, and schedulers add a random delay. */
+const SCHEDULE_SLACK_S = 1.5 * HOUR_S;
+
+const isWholeDays = (spanS: number): boolean =>
+  spanS <= MARK_LASTS_S && Math.abs(spanS - DAY_S * Math.round(spanS / DAY_S)) <= SCHEDULE_SLACK_S;
+
+/**
+ * Whether the upload replaces one that another address made at this time of an earlier day, as a backup does after DHCP has moved its
+ * machine. Each is replaced only once, so that it cannot excuse several hosts.
+ */
+const takesOver = (
+  { settled }: Kept<Exchange>,
+  { audiences }: Hosts,
+  { source, to }: Contact,
+  own: Exchange,
+): boolean => {
+  if (own.run === undefined) return false;
+  const network = networkOf(to);
+  const { beganS } = own.run;
+  for (const other of peek(audiences, network) ?? []) {
+    const { run, uploaded, isReported } = peek(settled, `${other}${network}`) ?? {};
+    if (run === undefined || uploaded === undefined || isReported === true) continue;
+    const isDue =
+      beganS - run.endedS >= ESTABLISHED_HOURS * HOUR_S && isWholeDays(beganS - run.beganS);
+    if (!isDue || own.up + own.upBefore >= PAST_TIMES * uploaded.peakBytes) continue;
+    run.heir ??= source;
+    if (run.heir === source) return true;
+  }
+  return false;
+};
+
+const noteUpload = (exchange: Exchange, contact: Contact): void => {
+  const { beganS, endedS } = contact;
+  const { run } = exchange;
+  if (run !== undefined && isWithin(HOUR_S, run.endedS, contact)) run.endedS = endedS;
+  else exchange.run = { beganS, endedS };
   exchange.uploaded ??= { sinceHour: exchange.hour, peakBytes: 0 };
   exchange.uploaded.peakBytes = Math.max(exchange.uploaded.peakBytes, exchange.up);
 };
@@ -114,7 +159,7 @@ export const weigh = (
   const isUpload = exchange.up > DIRECTION_TIMES * exchange.down;
   if (exchange.up >= REMEMBERED_BYTES) {
     settleAt(exchanges, key);
-    if (isUpload) noteUpload(exchange);
+    if (isUpload) noteUpload(exchange, contact);
   } else if (rare && isUpload) favourAt(exchanges, key);
   const upBytes = exchange.up + exchange.upBefore;
   const downBytes = exchange.down + exchange.downBefore;
@@ -125,6 +170,7 @@ export const weigh = (
   const isOut = upBytes >= DIRECTION_TIMES * downBytes && upBytes >= PAST_TIMES * pastBytes;
   if (!isOut || isPopularAmongOutbound(hosts, network)) return undefined;
   if (upBytes < PAST_TIMES * sharedPeakOf(exchanges, hosts, network, exchange)) return undefined;
+  if (takesOver(exchanges, hosts, contact, exchange)) return undefined;
   exchange.isReported = true;
   return { upBytes, downBytes, pastBytes };
 };
