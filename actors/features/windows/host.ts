@@ -368,14 +368,6 @@ export const unmarkFailure = (
   unmark(words, FAILED_TCP_PORTS, portHash, wordsAt);
 };
 
-/** Returns false if the same request was refused recently, because a program that only retries is not probing. */
-export const isNewRefusal = (host: Host, request: number): boolean => {
-  if (host.refused.includes(request)) return false;
-  host.refused[host.refusedNext] = request;
-  host.refusedNext = (host.refusedNext + 1) % REFUSED_KEPT;
-  return true;
-};
-
 /** The stored weight fades only when the host is active, so the time since then is applied here. */
 export const weightOf = ({ numbers, at, agedSecond }: Host, second: number): number =>
   numbers[at + WEIGHT]! * keptAfter(Math.max(0, second - agedSecond));

@@ -1,6 +1,6 @@
 /** Counts the web requests that got an error response, which a search for files cannot avoid. */
 import { C, COARSE, COARSE_BUCKETS, COARSE_SECONDS, plus, sumOf } from './counters.ts';
-import { type Host, isNewRefusal } from './host.ts';
+import type { Host } from './host.ts';
 import type { Segment } from './segment.ts';
 import { pairOfEquals } from './sketch.ts';
 import type { Turn } from './turn.ts';
@@ -11,6 +11,14 @@ const TO_LOGIN_WEIGHT = 0.25;
 const SEARCHED_MIN = 12;
 /** At that rate, the next new request comes within this time. */
 const NEXT_PATH_S = 5;
+
+/** Returns false if the same request was refused recently, because a program that only retries is not probing. */
+export const isNewRefusal = (host: Host, request: number): boolean => {
+  if (host.refused.includes(request)) return false;
+  host.refused[host.refusedNext] = request;
+  host.refusedNext = (host.refusedNext + 1) % host.refused.length;
+  return true;
+};
 
 /** Whether the client keeps asking for new paths. A crawler or a monitor misses the same few files on every server. */
 const isSearching = (host: Host, second: number): boolean => {
