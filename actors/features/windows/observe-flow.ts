@@ -24,6 +24,7 @@ import { type Facts, factsOf, readFlow } from './flow-facts.ts';
 import { noteTransfer } from './ftp-transfers.ts';
 import { type Host, LENGTH_CLASSES, notePeer } from './host.ts';
 import { failedSessions } from './logins.ts';
+import { weighLonePackets } from './lone-packets.ts';
 import { isGroup } from './observe.ts';
 import { silenceWeight, watchLoggedBorder } from './one-way.ts';
 import { countPartial, creditSender, presumedReflection } from './partial-flows.ts';
@@ -63,7 +64,8 @@ const unaskedOf = (protocol: number): number =>
 const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): void => {
   const { protocol, sourcePort, destinationPort, second } = windows.segment;
   const { packets, novelty } = facts;
-  if (!facts.isRest || verdict.unasked > 0) plus(host, C.flows, novelty);
+  const isNew = !facts.isRest || verdict.unasked > 0 || windows.connections.turn.attempt;
+  if (isNew) plus(host, C.flows, novelty);
   plus(host, C.packets, packets);
   plus(host, C.bytes, facts.bytes);
   plus(host, C.payloadBytes, facts.payloadBytes);
@@ -151,10 +153,11 @@ const verdictOf = (
   turn: Turn,
   facts: Facts,
   requests: number,
+  lone: number,
 ): Verdict => {
   const { destinationHash, destinationPort } = windows.segment;
   const isWaiting = facts.syn > 0 && facts.failed && !facts.synAck;
-  const unasked = unaskedIn(windows, columns, turn, facts);
+  const unasked = Math.max(lone, unaskedIn(windows, columns, turn, facts));
   const isReflected = unasked > 0 && isReflection(windows) && !isSought(windows, columns);
   return {
     unasked,
@@ -223,7 +226,8 @@ export const observeFlow = (
   readFlow(p, turn, columns, row, vectors, facts);
   if (facts.isLogged) watchLoggedBorder(windows.border, p, turn, columns);
   const requests = presumedRequestsOf(windows, turn, facts, vectors, row);
-  const verdict = verdictOf(windows, columns, turn, facts, requests);
+  const lone = weighLonePackets(windows, columns, row, vectors, facts);
+  const verdict = verdictOf(windows, columns, turn, facts, requests, lone);
   const isCut = (turn.attempt || turn.answered) && isCutOff(windows.uplinks, p, turn, columns);
   noteEnds(windows, columns, turn, facts);
   turn.isRoutine = followRoutine(windows, columns, turn);

@@ -5,6 +5,7 @@
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
 import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';
+import type { LoneTallies } from './lone-tallies.ts';
 import type { Segment } from './segment.ts';
 import { pairOfEquals } from './sketch.ts';
 import type { Turn } from './turn.ts';
@@ -22,6 +23,8 @@ export type Border = {
   /** By pair of hosts, the packets of one-way flows that have counted as reflected since `reflectedS`. */
   readonly reflected: Map<number, number>;
   reflectedS: number;
+  /** Allocated when a router's first one-way flow needs it. */
+  lone: LoneTallies | undefined;
 };
 
 export const newBorder = (): Border => ({
@@ -32,6 +35,7 @@ export const newBorder = (): Border => ({
   unsureUntilS: 0,
   reflected: new Map(),
   reflectedS: 0,
+  lone: undefined,
 });
 
 const TCP = 6;

@@ -78,7 +78,7 @@ const REFLECTED_PER_SENDER_MAX = 10;
 const REFLECTORS_MAX = 8_192;
 
 /** Returns how many of the current flow's packets still count for its sender, in the longest span in which floods are counted. */
-const admitReflected = ({ border, segment: p }: Windows, packets: number): number => {
+export const admitReflected = ({ border, segment: p }: Windows, packets: number): number => {
   const { reflected } = border;
   if (Math.abs(p.second - border.reflectedS) >= FINE_BUCKETS || reflected.size >= REFLECTORS_MAX) {
     reflected.clear();
