@@ -97,7 +97,7 @@ const isFamiliar = (windows: Windows, { peers, ways }: LoneTallies, kind: Kind):
 
 /** A sample is a single packet of any conversation, and a site's own hosts keep many idle connections. */
 const isJudged = (p: Segment, view: DataView, row: number, facts: Facts): boolean =>
-  facts.isOneWay &&
+  (facts.isOneWay || (facts.isUnanswered && facts.isRest)) &&
   facts.isExported &&
   !facts.isLogged &&
   !isIcmp(p.protocol) &&
@@ -119,6 +119,24 @@ const UNASSIGNED = { from: 148, to: 252 } as const;
 const isToService = ({ sourcePort, destinationPort }: Segment): boolean =>
   destinationPort < (sourcePort >= CLIENT_PORT_FROM ? CLIENT_PORT_FROM : USER_PORT_FROM);
 
+/**
+ * Even if both directions are exported, resets to ephemeral ports are no strays, because servers reset their idle clients. But those
+ * have a port each. Resets with an ACK may refuse the unreported SYNs of a scanner, which does use one port.
+ */
+const isResetFlood = (windows: Windows, at: (feature: number) => number): boolean => {
+  const { segment: p, border, firstSecond } = windows;
+  if (at(F.ack_flag_cnt) !== 0 || p.destinationPort < CLIENT_PORT_FROM || areKnownPeers(windows))
+    return false;
+  border.lone ??= newLoneTallies();
+  return isFlooding(
+    border.lone,
+    pair(p.destinationHash, p.destinationPort),
+    1,
+    p.second,
+    firstSecond,
+  );
+};
+
 /** Returns the unsolicited packets per second of the current flow, and marks it as a failed attempt if it is part of a scan. */
 export const weighLonePackets = (
   windows: Windows,
@@ -129,7 +147,9 @@ export const weighLonePackets = (
 ): number => {
   const { segment: p, border, connections, firstSecond } = windows;
   if (!isJudged(p, view, row, facts)) return 0;
-  const kind = kindOf((feature) => vectors[row * FEATURE_COUNT + feature]!);
+  const at = (feature: number): number => vectors[row * FEATURE_COUNT + feature]!;
+  if (!facts.isOneWay) return Number(isResetFlood(windows, at));
+  const kind = kindOf(at);
   if (kind === 'unclear') return 0;
   const isUnassigned = p.protocol >= UNASSIGNED.from && p.protocol <= UNASSIGNED.to;
   if (isUnassigned && kind !== 'probe') return facts.perSecond;

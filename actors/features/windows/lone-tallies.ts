@@ -12,7 +12,7 @@ export type LoneTallies = {
   readonly ways: Acquaintances;
   /** By sender and receiving network. */
   readonly sweeps: Map<number, Tally>;
-  /** By receiving network. */
+  /** By receiving network, or by receiving port for resets. */
   readonly floods: Map<number, Run>;
 };
 

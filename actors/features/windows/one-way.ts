@@ -23,7 +23,7 @@ export type Border = {
   /** By pair of hosts, the packets of one-way flows that have counted as reflected since `reflectedS`. */
   readonly reflected: Map<number, number>;
   reflectedS: number;
-  /** Allocated when a router's first one-way flow needs it. */
+  /** Allocated when a router's flow first needs it. */
   lone: LoneTallies | undefined;
 };
 

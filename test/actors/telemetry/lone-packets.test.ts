@@ -10,7 +10,15 @@ const { syn, ack, psh, fin, rst } = TCP_FLAG;
 /** `bytes` is the size of each IP packet. */
 const ACK = {
   ...{ from: '203.0.113.9', to: '10.0.0.5', sourcePort: 50_051, destinationPort: 443 },
-  ...{ protocol: 6, flags: Number(ack), packets: 1, bytes: 40, sampling: 1, atS: 0 },
+  ...{
+    protocol: 6,
+    flags: Number(ack),
+    packets: 1,
+    bytes: 40,
+    sampling: 1,
+    atS: 0,
+    seesBoth: false,
+  },
 };
 type Flow = typeof ACK;
 type Shape = (k: number) => Partial<Flow>;
@@ -32,12 +40,13 @@ const crowd = (shape: Shape = () => ({}), length = 2_500): Flow[] =>
 const found = async (flows: readonly Flow[]): Promise<string[]> => {
   const records = [{ ...ACK, from: '10.0.1.1' }, ...flows]
     .toSorted((a, b) => a.atS - b.atS)
-    .map(({ from, to, flags, packets, bytes, atS, ...rest }) => {
+    .map(({ from, to, flags, packets, bytes, atS, seesBoth, ...rest }) => {
       const lastUs = 1_767_600_000e6 + Math.round(atS * 1e6);
       return {
         ...{ ...rest, addresses: Buffer.concat([address(from), address(to)]) },
         ...{ icmpType: 0, icmpCode: 0, firstUs: lastUs, lastUs, isTimeUnknown: false },
         forward: { packets, bytes: packets * bytes, flags },
+        ...(seesBoth && { backward: { packets: 0, bytes: 0, flags: 0 } }),
       };
     });
   const { count, vectors, columns } = rowsOf(records, 1);
@@ -48,6 +57,7 @@ const found = async (flows: readonly Flow[]): Promise<string[]> => {
 
 const ESP = { protocol: 50, sourcePort: 0, destinationPort: 0, flags: 0, bytes: 200 };
 const NAT_KEEPALIVE = { protocol: 17, destinationPort: 4_500, flags: 0, bytes: 29 };
+const RESET = { flags: rst, destinationPort: 40_000, seesBoth: true };
 const OPENED = { flags: syn | ack | psh, packets: 9, bytes: 300 };
 const eachHost: Shape = (k) => ({ to: `10.0.0.${1 + k}` });
 const synAck: Shape = (k) => ({ flags: syn | ack, sourcePort: 443, destinationPort: anyPort(k) });
@@ -73,6 +83,7 @@ test.each([
   ['resets from one host', crowd(() => ({ from: ACK.from, flags: rst }))],
   ['reflected SYN-ACKs', crowd(synAck)],
   ['empty datagrams', crowd(() => ({ ...NAT_KEEPALIVE, bytes: 28 }))],
+  ['resets at one high port', crowd(() => RESET)],
   ['spoofed ESP', crowd(() => ESP)],
   ['an unassigned protocol', [{ ...ACK, ...ESP, protocol: 200, packets: 5_000, atS: 20 }]],
 ])('a flood of %s is found', async (_, flows) => {
@@ -93,6 +104,8 @@ test.each([
     'the refusals of a scanned host',
     crowd(() => ({ from: ACK.from, flags: rst | ack, destinationPort: 40_000 })),
   ],
+  ['resets of idle clients', crowd((k) => ({ ...RESET, destinationPort: 40_000 + k }))],
+  ['refusals of unreported attempts', crowd(() => ({ ...RESET, flags: rst | ack }))],
   ['heartbeats', crowd(() => ({ flags: ack | psh, bytes: 90 }))],
   ['the keep-alives of mixed stacks', crowd((k) => ({ bytes: k % 4 === 0 ? 52 : 40 }))],
   ['the ACKs of one broadcast', crowd((k) => ({ atS: 20.5 + k / 2_500 }))],
