@@ -248,7 +248,10 @@ const derived: { readonly [name: string]: RuleStatistic } = {
   heldConnections,
   splitRequests: split(get.requests),
   splitWebConnections: split(webConnections),
-  splitHeldConnections: split(heldConnections),
+  /** Only web ports count, because the client of a database cluster fills a pool for each node. */
+  splitHeldConnections: split((view, row) =>
+    WEB_PORTS.has(get.topPort(view, row)) ? heldConnections(view, row) : 0,
+  ),
   splitQuestions: split(get.questions),
   splitStalls: split(get.stalls),
   /** New hosts that begin to send traffic, per host that requests an address (DHCP). */

@@ -141,7 +141,9 @@ export const describeService = (windows: Known, host: Host, view: DataView, row:
   } else if (WINDOW.get.payloadBytes(view, row) === 0) {
     if (isTurningAway(host, second)) WINDOW.set.variedAnswers(view, row, 1);
   } else if (WINDOW.get.repeats(view, row) > 0 && !settings.repeatsBySize) {
-    const isHarmless = isModerate(host, second, serversOf(view, row)) && isCoping(host, second);
+    const servers = serversOf(view, row);
+    // In the sums over several servers, the outage of one looks like an overload of all.
+    const isHarmless = isModerate(host, second, servers) && (servers > 1 || isCoping(host, second));
     if (isHarmless) WINDOW.set.repeats(view, row, 0);
   }
 };

@@ -91,3 +91,38 @@ test('a crawler that misses the same three files on thirty servers is no scan', 
   });
   expect(threats).toEqual([]);
 });
+
+test('a partner is not dropped when one of its two servers fails', async () => {
+  const outcomes = await outcomesOf((scene) => {
+    const request = 'GET /api/items HTTP/1.1\r\nHost: shop.example\r\n\r\n';
+    for (let i = 0; i < 27_000; i += 1) {
+      const ends = { client: address(STRANGER), server: SERVERS[i % 2]!, clientPort: 20_000 + i };
+      const line = talk(scene, {
+        ...ends,
+        port: 80,
+        atUs: scene.beganUs + i * 1_100,
+        tripUs: 2_000,
+      });
+      const isDown = i > 11_000 && i % 2 === 0;
+      line.open();
+      line.say('client', request.length, request);
+      if (!isDown) line.say('server', 700, 'HTTP/1.1 200 OK');
+      line.close(isDown ? 'server' : 'client');
+    }
+  });
+  expect(outcomes).toEqual([['dos', STRANGER, 'none']]);
+});
+
+test('a client that fills a pool for each node of a database is not dropped', async () => {
+  const outcomes = await outcomesOf((scene) => {
+    for (let i = 0; i < 600; i += 1) {
+      const ends = { client: address(STRANGER), server: SERVERS[i % 3]!, clientPort: 40_000 + i };
+      const line = talk(scene, { ...ends, port: 6_379, atUs: scene.beganUs + i * 7_000 });
+      line.open();
+      line.wait(25e6);
+      line.say('client', 90);
+      line.say('server', 300);
+    }
+  });
+  expect(outcomes).toEqual([['dos', STRANGER, 'none']]);
+});
