@@ -16,4 +16,6 @@ export const QUESTION = {
   cheap: 0x200,
   /** A web server identifies itself as a malware sinkhole. */
   sinkhole: 0x400,
+  /** Queries in packets only: recursion is not desired, as when a resolver asks a name server. */
+  iterative: 0x800,
 } as const;

@@ -147,9 +147,17 @@ export const isAmplified = (
   return !isInternalAt(home, view, destinationAt, sourceAt);
 };
 
-/** The clients of IKE and NTP send from the port of the service, so only the answer shows that a datagram was a request. */
+/** The clients of NTP and IKE send from the port of the service, so only the answer shows that a datagram was a request. */
+const PEER_PORTS: ReadonlySet<number> = new Set([123, 500, 4_500]);
+/** A victim of reflection may reply too, but only with a short error. */
+const PEER_ANSWER_BYTES_MIN = 64;
+
+/** Whether the reply `p` shows that the datagram before it was the request of a peer. */
 export const isBetweenPeers = (p: Segment): boolean =>
-  p.protocol === UDP && p.sourcePort === p.destinationPort;
+  p.protocol === UDP &&
+  p.sourcePort === p.destinationPort &&
+  PEER_PORTS.has(p.sourcePort) &&
+  p.payloadBytes >= PEER_ANSWER_BYTES_MIN;
 
 /**
  * Withdraws a DNS response that counted as reflected because the sensor saw it before its query, which is the current datagram. A

@@ -1,8 +1,8 @@
 /**
  * A resolver whose uplink or IPv6 route fails asks hundreds of name servers in vain, but only a few for each domain. A scan for open
- * resolvers asks all of its targets for the same domain.
+ * resolvers has to ask for recursion, and other scans ask all of their targets for the same domain.
  */
-import { PACKET } from '#proto/flow-batch.ts';
+import { PACKET, QUESTION } from '#proto/flow-batch.ts';
 import { isOneHouse } from './acquaintances.ts';
 import type { Host } from './host.ts';
 import { pair } from './sketch.ts';
@@ -20,6 +20,7 @@ export const followRecursion = (
   row: number,
   host: Host,
 ): boolean => {
+  if ((PACKET.get.question(view, row) & QUESTION.iterative) === 0) return false;
   if (p.destinationPort !== DNS || isOneHouse(p, view)) return false;
   if (!isOwnAt(uplinks, p.home, view, p.sourceAt)) return false;
   if (isOwnAt(uplinks, p.home, view, p.destinationAt)) return false;

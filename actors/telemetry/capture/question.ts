@@ -136,6 +136,7 @@ export const putQuestion = (
   const isTyped = nameEnd + 3 <= end;
   if (isTyped && !USUAL.has(view.getUint16(nameEnd + 1))) question |= QUESTION.unusual;
   if ((flags & 0x8000) !== 0) question |= QUESTION.answer;
+  else if ((flags & 0x0100) === 0) question |= QUESTION.iterative;
   if ((flags & 0x000f) === NO_SUCH_NAME) question |= QUESTION.noSuchName;
   const [head, tail] = [packed(view, domain, nameEnd, 0), packed(view, domain, nameEnd, 6)];
   question |= kindOfDomain(head, tail);

@@ -49,11 +49,15 @@ test.each([
 });
 
 test.each([
-  ['answers', 450, []],
-  ['ignores', 0, ['ddos']],
-])('a gateway %s IKE from port 500', async (_, bytes, threats) => {
+  ['answers', 500, 450, []],
+  ['ignores', 500, 0, ['ddos']],
+  ['rejects', 500, 40, ['ddos']],
+  ['rejects', 123, 48, ['ddos']],
+  ['rejects', 53, 12, ['ddos']],
+  ['answers', 19, 450, ['ddos']],
+])('a host %s datagrams from and to port %i', async (_, port, bytes, threats) => {
   const found = await repeated(400, (scene, atUs) => {
-    const ends = { client: scene.outside(), server: SERVER, port: 500, clientPort: 500 };
+    const ends = { client: scene.outside(), server: SERVER, port, clientPort: port };
     ask(scene, { ...ends, atUs }, 500, bytes);
   });
   expect(found).toEqual(threats);
@@ -89,13 +93,14 @@ test.each([
 });
 
 test.each([
-  ['external servers, eight for each domain', 8, false, []],
-  ['external servers for one domain', 200, false, ['port_scan']],
-  ['internal hosts, eight for each domain', 8, true, ['port_scan']],
-])('a host vainly asks %s', async (_, perDomain, isLocal, threats) => {
+  ['external servers, eight for each domain', 8, false, '\0', []],
+  ['external servers to resolve changing domains', 8, false, '\x01', ['port_scan']],
+  ['external servers for one domain', 200, false, '\0', ['port_scan']],
+  ['internal hosts, eight for each domain', 8, true, '\0', ['port_scan']],
+])('a host vainly asks %s', async (_, perDomain, isLocal, flags, threats) => {
   const found = await repeated(200, ({ packets, outside }, timeUs, n) => {
     const name = `\x04w${100 + n}\x06shop${10 + Math.floor(n / perDomain)}\x03com\0`;
-    const text = `id\0\0\0\x01\0\0\0\0\0\0${name}\0\x01\0\x01`;
+    const text = `id${flags}\0\0\x01\0\0\0\0\0\0${name}\0\x01\0\x01`;
     const to = isLocal ? SERVER.with(15, 20 + n) : outside();
     const ends = { from: SERVER, to, fromPort: 40_000 + n, toPort: 53 };
     packets.push({ ...ends, protocol: UDP, timeUs, text, payload: text.length });
