@@ -4,8 +4,10 @@
  */
 import { WINDOW } from '#proto/flow-batch.ts';
 import { serversOf } from '#proto/window.ts';
-import { C, FINE, FINE_BUCKETS, plus, sumOf } from './counters.ts';
+import { C, FINE, FINE_BUCKETS, plus, settle, sumOf } from './counters.ts';
 import type { Host } from './host.ts';
+import { find, type HostTable } from './host-table.ts';
+import { hashAddress } from './sketch.ts';
 import { isWeb, type Turn } from './turn.ts';
 
 /** Larger exchanges can fill the server's link although it begins each response at once. */
@@ -123,9 +125,31 @@ const isModerate = (client: Host, second: number, servers: number): boolean => {
 };
 
 type Known = {
+  readonly destinations: HostTable;
   readonly second: number;
   readonly isOfFlows: boolean;
   readonly settings: { readonly repeatsBySize: boolean };
+};
+
+/**
+ * Whether a client is moderate, and is not known to overload its server. In its sums over several servers, the outage of one looks like
+ * an overload of all. So a server that gets most of the traffic is judged by its own sums too.
+ */
+const isHarmless = (
+  { destinations, second }: Known,
+  client: Host,
+  view: DataView,
+  row: number,
+): boolean => {
+  const servers = serversOf(view, row);
+  if (!isModerate(client, second, servers)) return false;
+  if (servers > 1 || isCoping(client, second)) return true;
+  if (WINDOW.get.distinctPeers(view, row) <= 1) return false;
+  const at = row * WINDOW.size + WINDOW.offset.topPeer;
+  const server = find(destinations, hashAddress(view, at), view, at);
+  if (server === undefined) return false;
+  settle(server);
+  return isCoping(server, second);
 };
 
 /**
@@ -141,9 +165,6 @@ export const describeService = (windows: Known, host: Host, view: DataView, row:
   } else if (WINDOW.get.payloadBytes(view, row) === 0) {
     if (isTurningAway(host, second)) WINDOW.set.variedAnswers(view, row, 1);
   } else if (WINDOW.get.repeats(view, row) > 0 && !settings.repeatsBySize) {
-    const servers = serversOf(view, row);
-    // In the sums over several servers, the outage of one looks like an overload of all.
-    const isHarmless = isModerate(host, second, servers) && (servers > 1 || isCoping(host, second));
-    if (isHarmless) WINDOW.set.repeats(view, row, 0);
+    if (isHarmless(windows, host, view, row)) WINDOW.set.repeats(view, row, 0);
   }
 };

@@ -92,26 +92,34 @@ test('a crawler that misses the same three files on thirty servers is no scan', 
   expect(threats).toEqual([]);
 });
 
-test('a partner is not dropped when one of its two servers fails', async () => {
-  const outcomes = await outcomesOf((scene) => {
-    const request = 'GET /api/items HTTP/1.1\r\nHost: shop.example\r\n\r\n';
-    for (let i = 0; i < 27_000; i += 1) {
-      const ends = { client: address(STRANGER), server: SERVERS[i % 2]!, clientPort: 20_000 + i };
-      const line = talk(scene, {
-        ...ends,
-        port: 80,
-        atUs: scene.beganUs + i * 1_100,
-        tripUs: 2_000,
-      });
-      const isDown = i > 11_000 && i % 2 === 0;
-      line.open();
-      line.say('client', request.length, request);
-      if (!isDown) line.say('server', 700, 'HTTP/1.1 200 OK');
-      line.close(isDown ? 'server' : 'client');
-    }
-  });
-  expect(outcomes).toEqual([['dos', STRANGER, 'none']]);
-});
+test.each(['closes', 'is silent'])(
+  'a partner is not dropped when one of its two servers %s',
+  async (fault) => {
+    const outcomes = await outcomesOf((scene) => {
+      const request = 'GET /api/items HTTP/1.1\r\nHost: shop.example\r\n\r\n';
+      for (let i = 0; i < 27_000; i += 1) {
+        const ends = { client: address(STRANGER), server: SERVERS[i % 2]!, clientPort: 20_000 + i };
+        const line = talk(scene, {
+          ...ends,
+          port: 80,
+          atUs: scene.beganUs + i * 1_100,
+          tripUs: 2_000,
+        });
+        const isDown = i > 11_000 && i % 2 === 0;
+        line.open();
+        if (isDown && fault === 'is silent') {
+          scene.packets.length -= 2;
+          continue;
+        }
+        line.say('client', request.length, request);
+        if (!isDown) line.say('server', 700, 'HTTP/1.1 200 OK');
+        line.close(isDown ? 'server' : 'client');
+      }
+    });
+    expect(outcomes).toContainEqual(['dos', STRANGER, 'none']);
+    expect(outcomes.flat()).not.toContain('drop');
+  },
+);
 
 test('a client that fills a pool for each node of a database is not dropped', async () => {
   const outcomes = await outcomesOf((scene) => {
