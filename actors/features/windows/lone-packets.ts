@@ -17,7 +17,13 @@ import { SERVICE_PORTS } from '#proto/service-ports.ts';
 import { acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { areKnownPeers } from './failures.ts';
 import type { Facts } from './flow-facts.ts';
-import { isFlooding, isSweeping, type LoneTallies, newLoneTallies } from './lone-tallies.ts';
+import {
+  explain,
+  isFlooding,
+  isSweeping,
+  type LoneTallies,
+  newLoneTallies,
+} from './lone-tallies.ts';
 import { admitReflected } from './partial-flows.ts';
 import type { Segment } from './segment.ts';
 import { pair } from './sketch.ts';
@@ -26,6 +32,7 @@ import type { Windows } from './windows.ts';
 const TCP = 6;
 const UDP = 17;
 const SCTP = 132;
+const IPSEC_NAT_PORT = 4_500;
 /** Most stacks add timestamps to this header, and Windows sends a byte in its keep-alives. */
 const BARE_HEADER_BYTES = 20;
 
@@ -61,9 +68,11 @@ const kindOfSegments = (at: (feature: number) => number): Kind => {
   return isReset || payloadBytes > 0 ? 'stray' : 'probe';
 };
 
-/** A single datagram may be a whole conversation, unless it has no more than the one byte of a keep-alive (RFC 3948, 2.3). */
+/** A single datagram may be a whole conversation, unless it has at most one byte. */
 const kindOfDatagrams = (at: (feature: number) => number): Kind => {
   const packets = at(F.tot_fwd_pkts);
+  // Idle VPN clients send one byte, from whichever port their NAT has chosen (RFC 3948, 2.3).
+  if (at(F.dst_port) === IPSEC_NAT_PORT && at(F.totlen_fwd_pkts) === packets) return 'unclear';
   if (at(F.totlen_fwd_pkts) <= packets) return packets === 1 ? 'stray' : 'unclear';
   return packets === 1 ? 'unclear' : 'rest';
 };
@@ -79,20 +88,36 @@ const kindOf = (at: (feature: number) => number): Kind => {
 const networkHashOf = ({ destinationAt: at }: Segment, view: DataView): number =>
   isV4At(view, at) ? view.getUint32(at + 12) >>> 8 : pair(view.getInt32(at), view.getInt32(at + 4));
 
-/** Whether the hosts have had a conversation, or these ports a packet, within an hour. Remembers the current flow. */
-const isFamiliar = (windows: Windows, { peers, ways }: LoneTallies, kind: Kind): boolean => {
+/**
+ * Whether the sender has had a conversation with the `network`, or these ports a packet, within an hour. Any host of the network will
+ * do, because the clients behind a NAT use many servers of one farm. Remembers the current flow.
+ */
+const isFamiliar = (
+  windows: Windows,
+  { peers, ways }: LoneTallies,
+  kind: Kind,
+  network: number,
+): boolean => {
   const { sourceHash, destinationHash, sourcePort, destinationPort, protocol, second } =
     windows.segment;
   const sender = pair(sourceHash, protocol);
   const isReal = kind === 'opening' || kind === 'rest';
-  if (isReal || areAcquainted(peers, sender, destinationHash, second) || areKnownPeers(windows)) {
-    acquaint(peers, sender, destinationHash, second);
+  if (isReal || areAcquainted(peers, sender, network, second) || areKnownPeers(windows)) {
+    acquaint(peers, sender, network, second);
     return true;
   }
   const [from, to] = [pair(sender, sourcePort), pair(destinationHash, destinationPort)];
   const isRepeated = areAcquainted(ways, from, to, second);
   acquaint(ways, from, to, second);
   return isRepeated;
+};
+
+/** A scanner moves on, whereas the idle connections of a proxy or a NAT go to the same service. Remembers the current target. */
+const isNewTarget = ({ ways }: LoneTallies, p: Segment): boolean => {
+  const [from, to] = [pair(p.sourceHash, p.protocol), pair(p.destinationHash, p.destinationPort)];
+  const isNew = !areAcquainted(ways, from, to, p.second);
+  acquaint(ways, from, to, p.second);
+  return isNew;
 };
 
 /** A sample is a single packet of any conversation, and a site's own hosts keep many idle connections. */
@@ -106,8 +131,13 @@ const isJudged = (p: Segment, view: DataView, row: number, facts: Facts): boolea
   !isLocalAt(p.home, view, p.sourceAt) &&
   !isOneHouse(p, view);
 
-/** Each flow of an idle or long conversation explains this many lone packets, because a crowd of clients has stacks of all kinds. */
-const FAMILIAR_WEIGHT = -4;
+/**
+ * A flow with data, timestamps or many packets explains this many lone packets. If a router samples without saying so, nearly all
+ * its records of a transfer are single segments without PSH.
+ */
+const EXPLAINED_BY_REST = 32;
+/** A familiar single packet explains fewer, because a flood also repeats some of its ports. */
+const EXPLAINED_BY_FAMILIAR = 4;
 /** A service on a high port seems to probe the ports of a NAT, but half of those are ephemeral, unlike the ports that scanners try. */
 const TO_CLIENT_WEIGHT = -2;
 /** A server adds 80 SYN-ACKs in ten seconds, eight for each datagram that a reflector may add. */
@@ -119,22 +149,22 @@ const UNASSIGNED = { from: 148, to: 252 } as const;
 const isToService = ({ sourcePort, destinationPort }: Segment): boolean =>
   destinationPort < (sourcePort >= CLIENT_PORT_FROM ? CLIENT_PORT_FROM : USER_PORT_FROM);
 
+/** The port that the client would have if the packet were part of a connection. A SYN-ACK to a well-known port has no client. */
+const clientPortOf = ({ protocol, sourcePort, destinationPort }: Segment, kind: Kind): number => {
+  if (kind === 'reflected') return destinationPort < USER_PORT_FROM ? 0 : destinationPort;
+  return protocol === TCP || protocol === UDP ? sourcePort : 0;
+};
+
 /**
  * Even if both directions are exported, resets to ephemeral ports are no strays, because servers reset their idle clients. But those
  * have a port each. Resets with an ACK may refuse the unreported SYNs of a scanner, which does use one port.
  */
 const isResetFlood = (windows: Windows, at: (feature: number) => number): boolean => {
-  const { segment: p, border, firstSecond } = windows;
+  const { segment: p, border } = windows;
   if (at(F.ack_flag_cnt) !== 0 || p.destinationPort < CLIENT_PORT_FROM || areKnownPeers(windows))
     return false;
   border.lone ??= newLoneTallies();
-  return isFlooding(
-    border.lone,
-    pair(p.destinationHash, p.destinationPort),
-    1,
-    p.second,
-    firstSecond,
-  );
+  return isFlooding(border.lone, pair(p.destinationHash, p.destinationPort), p.sourcePort, windows);
 };
 
 /** Returns the unsolicited packets per second of the current flow, and marks it as a failed attempt if it is part of a scan. */
@@ -145,7 +175,7 @@ export const weighLonePackets = (
   vectors: Float32Array,
   facts: Facts,
 ): number => {
-  const { segment: p, border, connections, firstSecond } = windows;
+  const { segment: p, border, connections } = windows;
   if (!isJudged(p, view, row, facts)) return 0;
   const at = (feature: number): number => vectors[row * FEATURE_COUNT + feature]!;
   if (!facts.isOneWay) return Number(isResetFlood(windows, at));
@@ -159,15 +189,18 @@ export const weighLonePackets = (
     networkHashOf(p, view),
     p.protocol === TCP || p.protocol === UDP ? p.protocol : 0,
   );
-  if (isFamiliar(windows, lone, kind)) {
-    if (kind !== 'opening') isFlooding(lone, network, FAMILIAR_WEIGHT, p.second, firstSecond);
+  if (isFamiliar(windows, lone, kind, network)) {
+    const packets = kind === 'rest' ? EXPLAINED_BY_REST : EXPLAINED_BY_FAMILIAR;
+    if (kind !== 'opening') explain(lone, network, packets, windows);
     return 0;
   }
   const weight = isToService(p) ? 1 : TO_CLIENT_WEIGHT;
   const isScan =
-    kind === 'probe' && isSweeping(lone, pair(p.sourceHash, network), weight, p.second);
+    kind === 'probe' &&
+    isNewTarget(lone, p) &&
+    isSweeping(lone, pair(p.sourceHash, network), weight, p.second);
   if (isScan) connections.turn.attempt = true;
   // A few servers that answer a SYN flood or health checks are no reflectors.
   if (kind === 'reflected' && admitReflected(windows, REFLECTED_COST) <= 0) return 0;
-  return Number(isFlooding(lone, network, 1, p.second, firstSecond));
+  return Number(isFlooding(lone, network, clientPortOf(p, kind), windows));
 };

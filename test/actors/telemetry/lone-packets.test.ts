@@ -25,6 +25,7 @@ type Shape = (k: number) => Partial<Flow>;
 
 const stranger = (k: number): string => `45.${k % 250}.${Math.floor(k / 250)}.7`;
 const anyPort = (k: number): number => 1_024 + ((k * 24_631) % 64_512);
+const windowsPort = (k: number): number => 49_152 + (anyPort(k) % 16_384);
 
 /** One sender's flows, 50 a second. */
 const series = (shape: Shape): Flow[] =>
@@ -59,6 +60,7 @@ const ESP = { protocol: 50, sourcePort: 0, destinationPort: 0, flags: 0, bytes: 
 const NAT_KEEPALIVE = { protocol: 17, destinationPort: 4_500, flags: 0, bytes: 29 };
 const RESET = { flags: rst, destinationPort: 40_000, seesBoth: true };
 const OPENED = { flags: syn | ack | psh, packets: 9, bytes: 300 };
+const DATA = { flags: ack | psh, bytes: 300 };
 const eachHost: Shape = (k) => ({ to: `10.0.0.${1 + k}` });
 const synAck: Shape = (k) => ({ flags: syn | ack, sourcePort: 443, destinationPort: anyPort(k) });
 
@@ -82,6 +84,8 @@ test.each([
   ],
   ['resets from one host', crowd(() => ({ from: ACK.from, flags: rst }))],
   ['reflected SYN-ACKs', crowd(synAck)],
+  ['SYN-ACKs at a web port', crowd((k) => ({ ...synAck(k), destinationPort: 80 }))],
+  ['ACKs among a few long connections', crowd((k) => (k % 100 === 0 ? DATA : {}))],
   ['empty datagrams', crowd(() => ({ ...NAT_KEEPALIVE, bytes: 28 }))],
   ['resets at one high port', crowd(() => RESET)],
   ['spoofed ESP', crowd(() => ESP)],
@@ -122,6 +126,40 @@ test.each([
     'busy and idle VPN clients',
     crowd((k) => ({ ...NAT_KEEPALIVE, ...(k % 3 === 0 && { packets: 90, bytes: 900 }) })),
   ],
+  [
+    'idle clients on a new route',
+    crowd((k) => (k % 3 === 0 ? {} : { sourcePort: windowsPort(k) })),
+  ],
+  [
+    'late resets to a service on a high port',
+    crowd((k) => ({ ...RESET, sourcePort: windowsPort(k) })),
+  ],
+  [
+    "a push service's ACKs to a NAT",
+    crowd((k) => ({ sourcePort: 5_228, destinationPort: anyPort(k) })),
+  ],
+  [
+    'SYN-ACKs that a short timeout cuts off',
+    crowd((k) => ({ ...synAck(k), destinationPort: windowsPort(k) })),
+  ],
+  ['undeclared samples of downloads', crowd((k) => (k % 25 === 0 ? DATA : {}))],
+  [
+    'undeclared samples with a lull in requests',
+    crowd((k) => (k < 1_000 && k % 8 === 0 ? DATA : {})),
+  ],
+  [
+    "a NAT's late FINs to a server farm",
+    series((k) => ({ ...eachHost(k), ...(k % 10 === 0 ? OPENED : { flags: fin | ack }) })),
+  ],
+  ['idle VPN clients behind NATs', crowd(() => NAT_KEEPALIVE)],
+  [
+    'keep-alives after a gap in the export',
+    [
+      ...series((k) => ({ ...OPENED, to: '10.0.2.5', atS: k / 5 })),
+      ...crowd((k) => ({ atS: 90 + k / 500 })),
+    ],
+  ],
+  ["a proxy's idle connections", crowd((k) => ({ from: ACK.from, sourcePort: 49_152 + k }))],
   ['time requests', crowd(() => ({ ...NAT_KEEPALIVE, destinationPort: 123, bytes: 76 }))],
 ])('%s are no attack', async (_, flows) => {
   expect(await found(flows)).toEqual([]);
