@@ -24,12 +24,12 @@ const BY_CHANCE_MAX = 40;
 export const followHeartbeat = (table: Connections, p: Segment, client: Host): number => {
   const bytes = p.payloadBytes;
   if (!mayBeUpgraded(table, table.turn.at)) return 0;
-  const isFirst = p.second - client.beatSecond > KEPT_S;
-  const excused = isFirst ? 0 : client.beats;
+  const isFirst = p.second - client.beats.second > KEPT_S;
+  const excused = isFirst ? 0 : client.beats.count;
   const isFrame = bytes >= FRAME_BYTES_MIN && bytes !== SLOWLORIS_BYTES;
-  const isBeat = isFrame && (isFirst || bytes === client.beatBytes);
-  client.beatBytes = isBeat ? bytes : VARIED;
-  client.beatSecond = p.second;
-  client.beats = isBeat ? Math.min(BY_CHANCE_MAX, excused + 1) : 0;
+  const isBeat = isFrame && (isFirst || bytes === client.beats.bytes);
+  client.beats.bytes = isBeat ? bytes : VARIED;
+  client.beats.second = p.second;
+  client.beats.count = isBeat ? Math.min(BY_CHANCE_MAX, excused + 1) : 0;
   return isBeat ? -1 : excused;
 };

@@ -111,10 +111,14 @@ export const newHostMemory = (hostsMax: number): HostMemory => ({
   blocks: [],
 });
 
-const newBlock = (side: WindowSide): Block => ({
-  rings: new Float64Array(BLOCK_HOSTS * RING_NUMBERS),
-  words: new Uint32Array(BLOCK_HOSTS * wordsOf(side)),
-});
+const blockOf = (side: WindowSide, blocks: Block[], place: number): Block => {
+  const block = Math.floor(place / BLOCK_HOSTS);
+  blocks[block] ??= {
+    rings: new Float64Array(BLOCK_HOSTS * RING_NUMBERS),
+    words: new Uint32Array(BLOCK_HOSTS * wordsOf(side)),
+  };
+  return blocks[block];
+};
 
 /** A host's `numbers` array is shared by all hosts of its side. */
 export type Host = Counted &
@@ -157,20 +161,19 @@ export type Host = Counted &
     /** How many of its other packets may still cause an ICMP error (reports.ts). */
     reportsPossible: number;
     /** The hash of the domain that it mostly asks external servers for, and its lead over the others (recursion.ts). */
-    domain: number;
-    domainLead: number;
+    readonly domain: { hash: number; lead: number };
     /** The number and size of its possible heartbeats, and the second of the newest (heartbeats.ts). */
-    beats: number;
-    beatBytes: number;
-    beatSecond: number;
+    readonly beats: { count: number; bytes: number; second: number };
     /** Connections for FTP transfers that it may still open (ftp-transfers.ts). */
     transfersDue: number;
-    /** A ring with the hashes of the newest refused requests, and the index of its next slot. */
-    readonly refused: Uint32Array;
-    refusedNext: number;
-    /** When a new request was last refused, and a hash of the ends of the newest refusal (refused-requests.ts). */
-    refusedSecond: number;
-    refusedEnds: number;
+    readonly refusals: {
+      /** A ring with the hashes of the newest refused requests, and the index of its next slot. */
+      readonly ring: Uint32Array;
+      next: number;
+      /** When a new request was last refused, and a hash of the ends of the newest refusal (refused-requests.ts). */
+      second: number;
+      ends: number;
+    };
     readonly repeats: Repeats;
     readonly shedding: Shedding;
     /** How many more of its requests and connections count as a bot's in `botSecond` (bots.ts). */
@@ -193,9 +196,7 @@ const FRACTION = 0.5;
 
 /** The host can be used only after `recycle` has given it an address. */
 export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place: number): Host => {
-  const block = Math.floor(place / BLOCK_HOSTS);
-  blocks[block] ??= newBlock(side);
-  const { rings, words } = blocks[block];
+  const { rings, words } = blockOf(side, blocks, place);
   const wordsAt = (place % BLOCK_HOSTS) * wordsOf(side);
   // The fields that every packet reads come first.
   return {
@@ -237,16 +238,10 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     hopProbes: 0,
     reportsDue: 0,
     reportsPossible: 0,
-    domain: 0,
-    domainLead: 0,
-    beats: 0,
-    beatBytes: 0,
-    beatSecond: 0,
+    domain: { hash: 0, lead: 0 },
+    beats: { count: 0, bytes: 0, second: 0 },
     transfersDue: 0,
-    refused: new Uint32Array(REFUSED_KEPT),
-    refusedNext: 0,
-    refusedSecond: 0,
-    refusedEnds: 0,
+    refusals: { ring: new Uint32Array(REFUSED_KEPT), next: 0, second: 0, ends: 0 },
     repeats: newRepeats(),
     shedding: newShedding(),
     answerClasses: 0,
@@ -294,10 +289,10 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.datagramLoginSecond = host.strangerSecond = host.firstRefusal = host.typosDue = 0;
   host.botSecond = host.fresh = host.freshUs = host.missedSecond = host.spareHandshakes = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
-  host.reportsPossible = host.domain = host.domainLead = 0;
-  host.beats = host.beatBytes = host.beatSecond = 0;
-  host.refused.fill(0);
-  host.refusedNext = host.refusedSecond = host.usualRepeats = host.usualSecond = 0;
+  host.reportsPossible = host.domain.hash = host.domain.lead = 0;
+  host.beats.count = host.beats.bytes = host.beats.second = 0;
+  host.refusals.ring.fill(0);
+  host.refusals.next = host.refusals.second = host.usualRepeats = host.usualSecond = 0;
   forgetRepeats(host.repeats);
   forgetShedding(host.shedding);
   host.signs = host.crowd = undefined;

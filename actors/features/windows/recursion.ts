@@ -26,8 +26,8 @@ export const followRecursion = (
   if (isOwnAt(uplinks, p.home, view, p.destinationAt)) return false;
   const domain = pair(PACKET.get.domainHead(view, row), PACKET.get.domainTail(view, row));
   // This is the majority vote of Boyer and Moore. The lead is limited, so that an old majority soon gives way.
-  if (host.domainLead === 0) host.domain = domain;
-  const isLeading = domain === host.domain;
-  host.domainLead = Math.min(2 * SERVERS_MAX, host.domainLead + (isLeading ? 1 : -1));
-  return !isLeading || host.domainLead <= SERVERS_MAX;
+  if (host.domain.lead === 0) host.domain.hash = domain;
+  const isLeading = domain === host.domain.hash;
+  host.domain.lead = Math.min(2 * SERVERS_MAX, host.domain.lead + (isLeading ? 1 : -1));
+  return !isLeading || host.domain.lead <= SERVERS_MAX;
 };
