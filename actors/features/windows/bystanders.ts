@@ -6,6 +6,12 @@ import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
 import { hashAddress } from './sketch.ts';
 
+/** The busiest peer of a window, if the table of the other side tracks it. */
+export const topPeerIn = (table: HostTable, view: DataView, row: number): Host | undefined => {
+  const at = row * WINDOW.size + WINDOW.offset.topPeer;
+  return find(table, hashAddress(view, at), view, at);
+};
+
 /** The counters of attacks on a host that need few packets, each with the minimum count for an attack. */
 const ATTACKS = [
   { counter: C.requests, of: WINDOW.get.requests, countMin: 100 },
@@ -62,7 +68,6 @@ export const isSpared = (
     most = multiple;
   }
   if (main === undefined) return false;
-  const at = row * WINDOW.size + WINDOW.offset.topPeer;
-  const peer = find(destinations, hashAddress(view, at), view, at);
+  const peer = topPeerIn(destinations, view, row);
   return peer !== undefined && isBeside(peer, main, second, view, row);
 };

@@ -4,10 +4,10 @@
  */
 import { WINDOW } from '#proto/flow-batch.ts';
 import { serversOf } from '#proto/window.ts';
+import { topPeerIn } from './bystanders.ts';
 import { C, FINE, FINE_BUCKETS, plus, settle, sumOf } from './counters.ts';
 import type { Host } from './host.ts';
-import { find, type HostTable } from './host-table.ts';
-import { hashAddress } from './sketch.ts';
+import type { HostTable } from './host-table.ts';
 import { isWeb, type Turn } from './turn.ts';
 
 /** Larger exchanges can fill the server's link although it begins each response at once. */
@@ -145,8 +145,7 @@ const isHarmless = (
   if (!isModerate(client, second, servers)) return false;
   if (servers > 1 || isCoping(client, second)) return true;
   if (WINDOW.get.distinctPeers(view, row) <= 1) return false;
-  const at = row * WINDOW.size + WINDOW.offset.topPeer;
-  const server = find(destinations, hashAddress(view, at), view, at);
+  const server = topPeerIn(destinations, view, row);
   if (server === undefined) return false;
   settle(server);
   return isCoping(server, second);

@@ -6,7 +6,7 @@ import { CONTEXT } from '#proto/context.ts';
 import { FLOW, isServedByMany, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
 import { isInternal, WAITING_LIMIT } from '#proto/window.ts';
-import { isBystander, isSpared } from './bystanders.ts';
+import { isBystander, isSpared, topPeerIn } from './bystanders.ts';
 import { isDown } from './coping.ts';
 import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
@@ -106,8 +106,7 @@ export const describeWindow = (known: Known, host: Host, view: DataView, row: nu
     if (isSpared(destinations, second, view, row)) WINDOW.address.topPeer(view, row).fill(0);
     return;
   }
-  const at = row * WINDOW.size + WINDOW.offset.topPeer;
-  const peer = find(sources, hashAddress(view, at), view, at);
+  const peer = topPeerIn(sources, view, row);
   if (peer === undefined) return;
   if (isBystander(peer, second, view, row)) WINDOW.address.topPeer(view, row).fill(0);
   else describeSource(peer, second, view, row);

@@ -88,36 +88,27 @@ const kindOf = (at: (feature: number) => number): Kind => {
 const networkHashOf = ({ destinationAt: at }: Segment, view: DataView): number =>
   isV4At(view, at) ? view.getUint32(at + 12) >>> 8 : pair(view.getInt32(at), view.getInt32(at + 4));
 
+/** Whether `from` has sent no lone packet to the current address and port within an hour. Remembers this one. */
+const isNewTarget = ({ ways }: LoneTallies, from: number, p: Segment): boolean => {
+  const to = pair(p.destinationHash, p.destinationPort);
+  const isNew = !areAcquainted(ways, from, to, p.second);
+  acquaint(ways, from, to, p.second);
+  return isNew;
+};
+
 /**
  * Whether the sender has had a conversation with the `network`, or these ports a packet, within an hour. Any host of the network will
  * do, because the clients behind a NAT use many servers of one farm. Remembers the current flow.
  */
-const isFamiliar = (
-  windows: Windows,
-  { peers, ways }: LoneTallies,
-  kind: Kind,
-  network: number,
-): boolean => {
-  const { sourceHash, destinationHash, sourcePort, destinationPort, protocol, second } =
-    windows.segment;
+const isFamiliar = (windows: Windows, lone: LoneTallies, kind: Kind, network: number): boolean => {
+  const { sourceHash, sourcePort, protocol, second } = windows.segment;
   const sender = pair(sourceHash, protocol);
   const isReal = kind === 'opening' || kind === 'rest';
-  if (isReal || areAcquainted(peers, sender, network, second) || areKnownPeers(windows)) {
-    acquaint(peers, sender, network, second);
+  if (isReal || areAcquainted(lone.peers, sender, network, second) || areKnownPeers(windows)) {
+    acquaint(lone.peers, sender, network, second);
     return true;
   }
-  const [from, to] = [pair(sender, sourcePort), pair(destinationHash, destinationPort)];
-  const isRepeated = areAcquainted(ways, from, to, second);
-  acquaint(ways, from, to, second);
-  return isRepeated;
-};
-
-/** A scanner moves on, whereas the idle connections of a proxy or a NAT go to the same service. Remembers the current target. */
-const isNewTarget = ({ ways }: LoneTallies, p: Segment): boolean => {
-  const [from, to] = [pair(p.sourceHash, p.protocol), pair(p.destinationHash, p.destinationPort)];
-  const isNew = !areAcquainted(ways, from, to, p.second);
-  acquaint(ways, from, to, p.second);
-  return isNew;
+  return !isNewTarget(lone, pair(sender, sourcePort), windows.segment);
 };
 
 /** A sample is a single packet of any conversation, and a site's own hosts keep many idle connections. */
@@ -195,9 +186,10 @@ export const weighLonePackets = (
     return 0;
   }
   const weight = isToService(p) ? 1 : TO_CLIENT_WEIGHT;
+  // A scanner moves on, whereas the idle connections of a proxy or a NAT go to the same service.
   const isScan =
     kind === 'probe' &&
-    isNewTarget(lone, p) &&
+    isNewTarget(lone, pair(p.sourceHash, p.protocol), p) &&
     isSweeping(lone, pair(p.sourceHash, network), weight, p.second);
   if (isScan) connections.turn.attempt = true;
   // A few servers that answer a SYN flood or health checks are no reflectors.
