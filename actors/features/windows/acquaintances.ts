@@ -5,7 +5,7 @@
  */
 import { haveOnePrefix, isLocalAt } from '#proto/private-networks.ts';
 import type { Segment } from './segment.ts';
-import { pairOfEquals } from './sketch.ts';
+import { mix, pairOfEquals } from './sketch.ts';
 
 /** Each set holds four pairs and evicts the oldest, so a single collision never loses a recent pair. */
 const WAYS = 4;
@@ -86,4 +86,22 @@ export const areAcquainted = (
     if ((words[at]! | 0) === print) return second - words[at + 1]! <= keptS;
   }
   return false;
+};
+
+/** Replaces the hash of a holder to mean any holder. */
+const TAKEN = mix(2 ** 21);
+
+/** Gives `place` to `holder` unless another one has used it within `keptS`. Returns whether `holder` has it. */
+export const claim = (
+  table: Acquaintances,
+  place: number,
+  holder: number,
+  second: number,
+  keptS = KEPT_S,
+): boolean => {
+  const isTaken = areAcquainted(table, place, TAKEN, second, keptS);
+  if (isTaken && !areAcquainted(table, place, holder, second, keptS)) return false;
+  acquaint(table, place, TAKEN, second);
+  acquaint(table, place, holder, second);
+  return true;
 };

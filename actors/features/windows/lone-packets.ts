@@ -85,7 +85,7 @@ const kindOf = (at: (feature: number) => number): Kind => {
 };
 
 /** The hash of the receiver's /24 or /64. */
-const networkHashOf = ({ destinationAt: at }: Segment, view: DataView): number =>
+export const networkHashOf = ({ destinationAt: at }: Segment, view: DataView): number =>
   isV4At(view, at) ? view.getUint32(at + 12) >>> 8 : pair(view.getInt32(at), view.getInt32(at + 4));
 
 /** Whether `from` has sent no lone packet to the current address and port within an hour. Remembers this one. */

@@ -35,6 +35,7 @@ import { isSought, noteSearch } from './searches.ts';
 import type { Segment } from './segment.ts';
 import { noteUnanswered } from './shared-address.ts';
 import { HISTOGRAM_BINS, weigh } from './sketch.ts';
+import { followStun } from './stun-servers.ts';
 import type { Turn } from './turn.ts';
 import { weighFlow } from './unanswered-flows.ts';
 import { isCutOff } from './uplink.ts';
@@ -231,6 +232,7 @@ export const observeFlow = (
   const isCut = (turn.attempt || turn.answered) && isCutOff(windows.uplinks, p, turn, columns);
   noteEnds(windows, columns, turn, facts);
   turn.isRoutine = followRoutine(windows, columns, turn);
+  if (turn.attempt && p.protocol === UDP) turn.isRoutine ||= followStun(windows, columns);
   const group = isGroup(columns, p.destinationAt);
   if (group && p.protocol === UDP) noteSearch(windows);
   const isHeavy = facts.isExported && facts.perSecond >= windows.settings.floorPackets;

@@ -48,6 +48,7 @@ import { readSegment, type Segment } from './segment.ts';
 import { noteClient, noteOvertaken, noteUnproven } from './shared-address.ts';
 import { noteFailure, noteSuccess } from './shedding.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
+import { followStun } from './stun-servers.ts';
 import { countSyn } from './syns.ts';
 import { isRequest, isWeb, type Turn } from './turn.ts';
 import { countRefusalUnasked, isRefusalUnasked } from './unasked-refusals.ts';
@@ -326,6 +327,7 @@ const converse = (
     turn.unheard = weighDatagram(windows, view, turn);
     if (isMutualAttempt(windows, turn)) withdrawAttempt(windows, view);
     noteFileWish(windows);
+    if (turn.attempt) turn.isRoutine ||= followStun(windows, view);
     if (turn.attempt && sender !== undefined && isQuestion(view, row))
       turn.isRoutine ||= followRecursion(windows, view, row, sender);
     if (isGroup(view, p.destinationAt)) noteSearch(windows);

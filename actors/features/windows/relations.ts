@@ -11,7 +11,7 @@ export type Known = {
   readonly ownServices: Acquaintances;
   readonly ownCalls: Acquaintances;
   readonly lostNames: Acquaintances;
-  /** These two are not saved, because their entries last only a minute or two. */
+  /** These two are not saved, because their entries last only a minute or two, or are learnt again at once. */
   readonly searches: Acquaintances;
   readonly counterparts: Acquaintances;
   readonly routines: Routines;

@@ -1,0 +1,41 @@
+/** Ordinary traffic that looks unsolicited, each beside the attacks that could hide behind it. */
+import { expect, test } from 'vitest';
+import { threatsOf } from '#test/kit/traffic/staged.ts';
+import type { Address } from '#test/lab/packet.ts';
+import { address, type Scene } from '#test/lab/scene.ts';
+import { ask } from '#test/lab/talk.ts';
+
+const SERVER = address('10.9.1.5');
+const CLIENT = address('10.9.1.6');
+const inside = (n: number): Address => address(`10.8.${Math.floor(n / 250)}.${1 + (n % 250)}`);
+const scattered = (n: number): Address => address(`${20 + (n % 70)}.${Math.floor(n / 70)}.7.7`);
+
+/** A scene of `count` steps within `seconds`, which begin well after the sensor has started. */
+const steps =
+  (count: number, seconds: number, step: (scene: Scene, atUs: number, n: number) => void) =>
+  (scene: Scene): void => {
+    ask(scene, { client: CLIENT, server: SERVER, port: 123, atUs: scene.beganUs }, 48, 48);
+    for (let n = 0; n < count; n += 1)
+      step(scene, scene.beganUs + 5e6 + Math.round((n * seconds * 1e6) / count), n);
+  };
+
+test.each([
+  ['28 STUN servers', 28, 3_478, scattered, []],
+  [
+    'three STUN servers in each of 28 networks',
+    84,
+    3_478,
+    (n: number) => scattered(n % 28).with(15, 1 + n),
+    [],
+  ],
+  ['400 scattered addresses', 400, 3_478, scattered, ['port_scan']],
+  ['one network', 40, 3_478, (n: number) => scattered(0).with(15, 1 + n), ['port_scan']],
+  ['internal networks', 40, 3_478, (n: number) => inside(250 * n), ['port_scan']],
+  ['another port', 40, 5_060, scattered, ['port_scan']],
+])('a host vainly asks %s', async (_, count, port, serverOf, threats) => {
+  const make = steps(count, 10, (scene, atUs, n) =>
+    ask(scene, { client: CLIENT, server: serverOf(n), port, atUs }, 40, 0),
+  );
+  expect(await threatsOf(make)).toEqual(threats);
+  expect(await threatsOf(make, 'router')).toEqual(threats);
+});
