@@ -42,7 +42,7 @@ const continuesStream = ({ connections: { words }, segment }: Windows, { at }: T
  * Whether the stream began before the sensor started, so that its setup was not seen. The same holds after a gap, but only within the
  * site, because an attacker can feign a gap on an idle link.
  */
-const isStreamUnderWay = (
+export const isStreamUnderWay = (
   { connections, segment, firstSecond, gaps }: Windows,
   view: DataView,
   { at }: Turn,

@@ -28,6 +28,7 @@ import { weighLonePackets } from './lone-packets.ts';
 import { isGroup } from './observe.ts';
 import { silenceWeight, watchLoggedBorder } from './one-way.ts';
 import { countPartial, creditSender, presumedReflection } from './partial-flows.ts';
+import { pingsIn } from './pings.ts';
 import { countPresumedRequests, presumedRequestsOf } from './presumed-requests.ts';
 import { expectReports, unexpectedOf } from './reports.ts';
 import { followRoutine } from './routines.ts';
@@ -139,7 +140,7 @@ const noteEnds = (windows: Windows, columns: DataView, turn: Turn, facts: Facts)
 const unaskedIn = (windows: Windows, columns: DataView, turn: Turn, facts: Facts): number => {
   const { protocol, isReport } = windows.segment;
   if (isReport) return unexpectedOf(windows, columns, facts.perSecond);
-  if (isIcmp(protocol)) return facts.perSecond;
+  if (isIcmp(protocol)) return pingsIn(windows.segment, columns, turn, facts);
   if (protocol !== TCP) return weighFlow(windows, columns, turn, facts);
   if (facts.strays === 0) return 0;
   // The last segments of a connection often arrive after the exporter has reported the rest.

@@ -38,6 +38,7 @@ import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteVisit } from './outage.ts';
 import { isLateRequest, recallSynAck, swapRoles } from './overtaken.ts';
+import { weightOfPing } from './pings.ts';
 import { followRecursion } from './recursion.ts';
 import { countRefusedRequest } from './refused-requests.ts';
 import { noteRedirect, noteRepeat, takeFetchBack } from './repeats.ts';
@@ -100,7 +101,7 @@ const countUnasked = (windows: Windows, host: Host, view: DataView, turn: Turn):
       plus(host, C.reflectedPackets, weight);
       plus(host, C.reflectedBytes, weight * ipBytes);
     }
-  } else if (isIcmp(protocol)) plus(host, C.icmpPackets);
+  } else if (isIcmp(protocol)) plus(host, C.icmpPackets, weightOfPing(windows, view, turn));
   else if (turn.stray || turn.unanswered) plus(host, C.strays);
 };
 

@@ -1,7 +1,7 @@
 /** Ordinary traffic that looks unsolicited, each beside the attacks that could hide behind it. */
 import { expect, test } from 'vitest';
 import { threatsOf } from '#test/kit/traffic/staged.ts';
-import type { Address } from '#test/lab/packet.ts';
+import { type Address, ICMP } from '#test/lab/packet.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { ask } from '#test/lab/talk.ts';
 
@@ -36,6 +36,30 @@ test.each([
   const make = steps(count, 10, (scene, atUs, n) =>
     ask(scene, { client: CLIENT, server: serverOf(n), port, atUs }, 40, 0),
   );
+  expect(await threatsOf(make)).toEqual(threats);
+  expect(await threatsOf(make, 'router')).toEqual(threats);
+});
+
+const WATCHERS = { hosts: 200, perSecond: 200, hostOf: inside, payload: 56, isAnswered: true };
+
+test.each([
+  ['200 internal hosts', {}, []],
+  ['40 faster hosts', { hosts: 40 }, ['ddos']],
+  ['ever new addresses', { hosts: 4_000 }, ['ddos']],
+  ['external hosts', { hostOf: scattered }, ['ddos']],
+  ['hosts with large packets', { payload: 1_400 }, ['ddos']],
+  ['hosts that it never answers', { isAnswered: false }, ['ddos']],
+])('a gateway is pinged by %s', async (_, over, threats) => {
+  const { hosts, perSecond, hostOf, payload, isAnswered } = { ...WATCHERS, ...over };
+  const make = ({ packets, beganUs }: Scene): void => {
+    for (let n = 0; n < 20 * perSecond; n += 1) {
+      const [host, timeUs] = [hostOf(n % hosts), beganUs + (n * 1e6) / perSecond];
+      const echo = { protocol: ICMP, payload };
+      packets.push({ ...echo, from: host, to: SERVER, icmpType: 8, timeUs });
+      if (isAnswered)
+        packets.push({ ...echo, from: SERVER, to: host, icmpType: 0, timeUs: timeUs + 500 });
+    }
+  };
   expect(await threatsOf(make)).toEqual(threats);
   expect(await threatsOf(make, 'router')).toEqual(threats);
 });
