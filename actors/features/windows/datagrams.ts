@@ -81,6 +81,24 @@ export const weightOfEnds = (windows: Windows, view: DataView, turn: Turn): numb
   return known ? ACQUAINTED_WEIGHT : silenceWeight(windows.border, windows.segment, view);
 };
 
+const HTTP3 = 443;
+/** A browser has fallen back to TCP and retransmitted its QUIC handshake within this time. */
+const FALLBACK_S = 3;
+/** It has sent no more datagrams before that. Withdrawing more would let one sender cancel the flood of another. */
+const BEFORE_FALLBACK_MAX = 8;
+
+/** Whether the sender has been served since its first datagrams, as a browser is over TCP if its QUIC is blocked. */
+const hasFallenBack = (
+  { connections, segment: p }: Windows,
+  { at }: Turn,
+  weight: number,
+): boolean =>
+  p.destinationPort === HTTP3 &&
+  weight === RETRY_WEIGHT &&
+  connections.weights[at + E.lightest] === 1 &&
+  connections.weights[at + E.unheard]! <= BEFORE_FALLBACK_MAX &&
+  p.second - connections.words[at + E.firstSecond]! <= FALLBACK_S;
+
 /** The amount that the current datagram adds to the count of unanswered datagrams at both endpoints. */
 export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): number => {
   const { weights } = windows.connections;
@@ -98,10 +116,12 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
   const isWanted = (isStream && isStreamUnderWay(windows, view, turn)) || isMutual(windows);
   // A stream keeps its lowest weight, because it may last for days and the reason for that weight expires after an hour.
   const lightest = isWanted ? CALLED_WEIGHT : weights[turn.at + E.lightest] || 1;
-  const weight = Math.min(weightOfEnds(windows, view, turn), lightest, ofCall);
+  const ofEnds = weightOfEnds(windows, view, turn);
+  const weight = Math.min(ofEnds, lightest, ofCall);
+  const added = hasFallenBack(windows, turn, ofEnds) ? weight - before * (1 - weight) : weight;
   weights[turn.at + E.lightest] = weight;
-  weights[at] = before + weight;
-  return weight;
+  weights[at] = before + added;
+  return added;
 };
 
 /**

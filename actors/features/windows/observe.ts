@@ -177,7 +177,7 @@ const countParties = (
     countSyn(windows, beginner, target, turn, peerHash, port);
   }
   noteService(windows, view, turn, peerHash, port);
-  if (turn.unheard < 0) {
+  if (turn.unheard < 0 && turn.answered) {
     if (beginner !== undefined) plus(beginner, C.unansweredUdp, turn.unheard);
     if (target !== undefined) plus(target, C.unansweredUdp, turn.unheard);
   }

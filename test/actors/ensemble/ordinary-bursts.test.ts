@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { threatsOf } from '#test/kit/traffic/staged.ts';
 import { type Address, ICMP } from '#test/lab/packet.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
-import { ask } from '#test/lab/talk.ts';
+import { ask, talk } from '#test/lab/talk.ts';
 
 const SERVER = address('10.9.1.5');
 const CLIENT = address('10.9.1.6');
@@ -62,4 +62,24 @@ test.each([
   };
   expect(await threatsOf(make)).toEqual(threats);
   expect(await threatsOf(make, 'router')).toEqual(threats);
+});
+
+test.each([
+  ['fall back to TCP', true, 0, []],
+  ['never connect', false, 0, ['ddos']],
+  ['fall back during a flood', true, 4, ['ddos']],
+])('visitors whose QUIC is blocked %s', async (_, connects, spoofed, threats) => {
+  const make = steps(1_500, 15, (scene, atUs) => {
+    const ends = { client: scene.outside(), server: SERVER, port: 443, clientPort: 50_000 };
+    for (const afterUs of [0, 50, 3e5, 9e5, 21e5])
+      ask(scene, { ...ends, atUs: atUs + afterUs }, 1_250, 0);
+    for (let k = 0; k < spoofed; k += 1)
+      ask(scene, { ...ends, client: scene.outside(), atUs }, 1_250, 0);
+    if (!connects) return;
+    const line = talk(scene, { ...ends, atUs: atUs + 1e5 });
+    line.open();
+    line.say('client', 500);
+    line.say('server', 4_000);
+  });
+  expect(await threatsOf(make)).toEqual(threats);
 });
