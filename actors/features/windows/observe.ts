@@ -43,6 +43,7 @@ import { followRecursion } from './recursion.ts';
 import { countRefusedRequest } from './refused-requests.ts';
 import { noteRedirect, noteRepeat, takeFetchBack } from './repeats.ts';
 import { allowForReport, countReport, expectReport } from './reports.ts';
+import { weighStray } from './resets.ts';
 import { followRoutine, noteFleet } from './routines.ts';
 import { isSought, noteSearch } from './searches.ts';
 import { readSegment, type Segment } from './segment.ts';
@@ -102,7 +103,7 @@ const countUnasked = (windows: Windows, host: Host, view: DataView, turn: Turn):
       plus(host, C.reflectedBytes, weight * ipBytes);
     }
   } else if (isIcmp(protocol)) plus(host, C.icmpPackets, weightOfPing(windows, view, turn));
-  else if (turn.stray || turn.unanswered) plus(host, C.strays);
+  else if (turn.stray || turn.unanswered) plus(host, C.strays, weighStray(windows, view, turn));
 };
 
 /** Counts the peer and the ports of an initiator's packet. The peer's address is at `peerAt`. */

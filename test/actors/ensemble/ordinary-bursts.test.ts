@@ -1,7 +1,8 @@
 /** Ordinary traffic that looks unsolicited, each beside the attacks that could hide behind it. */
 import { expect, test } from 'vitest';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { threatsOf } from '#test/kit/traffic/staged.ts';
-import { type Address, ICMP } from '#test/lab/packet.ts';
+import { type Address, ICMP, TCP } from '#test/lab/packet.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { ask, talk } from '#test/lab/talk.ts';
 
@@ -80,6 +81,20 @@ test.each([
     line.open();
     line.say('client', 500);
     line.say('server', 4_000);
+  });
+  expect(await threatsOf(make)).toEqual(threats);
+});
+
+test.each([
+  ['its load balancer at once', CLIENT, 443, 0.5, []],
+  ['its load balancer for ten seconds', CLIENT, 443, 10, ['dos']],
+  ['a client of another service', CLIENT, 80, 0.5, ['dos']],
+  ['an external client', scattered(0), 443, 0.5, ['dos']],
+])('a server gets 2,000 resets from %s', async (_, client, port, seconds, threats) => {
+  const make = steps(2_000, seconds, (scene, timeUs, n) => {
+    if (n === 0) talk(scene, { client, server: SERVER, port, atUs: scene.beganUs }).open();
+    const ends = { from: client, to: SERVER, fromPort: 30_000 + n, toPort: 443 };
+    scene.packets.push({ ...ends, protocol: TCP, flags: TCP_FLAG.rst | TCP_FLAG.ack, timeUs });
   });
   expect(await threatsOf(make)).toEqual(threats);
 });
