@@ -105,3 +105,16 @@ export const claim = (
   acquaint(table, place, holder, second);
   return true;
 };
+
+/** Like `areAcquainted`, but forgets the pair, so that it excuses only one packet. */
+export const spend = (
+  table: Acquaintances,
+  a: number,
+  b: number,
+  second: number,
+  keptS: number,
+): boolean => {
+  if (!areAcquainted(table, a, b, second, keptS)) return false;
+  acquaint(table, a, b, 0);
+  return true;
+};

@@ -21,6 +21,7 @@ import type { Host } from './host.ts';
 import { silenceWeight } from './one-way.ts';
 import { isSought, isToSearcher, noteSearch } from './searches.ts';
 import type { Segment } from './segment.ts';
+import { followStandIn } from './stand-ins.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
@@ -108,7 +109,7 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
     weights[at] = 0;
     return -before;
   }
-  if (!turn.unanswered) return 0;
+  if (!turn.unanswered || followStandIn(windows, view)) return 0;
   noteCounterpart(windows);
   if (isToSubnet(windows.segment, view)) noteSearch(windows, true);
   const isStream = continuesStream(windows, turn);

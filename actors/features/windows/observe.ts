@@ -97,7 +97,7 @@ const countUnasked = (windows: Windows, host: Host, view: DataView, turn: Turn):
   const { protocol, ipBytes } = windows.segment;
   if (protocol === UDP && turn.unanswered) {
     plus(host, C.unansweredUdp, turn.unheard);
-    if (isReflection(windows) && !isSought(windows, view)) {
+    if (turn.unheard !== 0 && isReflection(windows) && !isSought(windows, view)) {
       const weight = silenceWeight(windows.border, windows.segment, view);
       plus(host, C.reflectedPackets, weight);
       plus(host, C.reflectedBytes, weight * ipBytes);

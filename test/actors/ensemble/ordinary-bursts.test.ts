@@ -98,3 +98,23 @@ test.each([
   });
   expect(await threatsOf(make)).toEqual(threats);
 });
+
+test.each([
+  ['once from another address', 1, 1, inside, false],
+  ['once from the Internet', 1, 1, scattered, true],
+  ['by five hosts', 1, 5, inside, true],
+  ['once in five times', 5, 1, inside, true],
+])('SNMP is answered %s', async (_, requests, responses, hostOf, isFlood) => {
+  const make = steps(1_000, 4, (scene, atUs) => {
+    for (let k = 0; k < requests; k += 1)
+      ask(
+        scene,
+        { client: CLIENT, server: SERVER, port: 161, clientPort: 40_000, atUs: atUs + k },
+        50 + k,
+        0,
+      );
+    const back = { server: CLIENT, port: 40_000, clientPort: 161, atUs: atUs + 2e3 };
+    for (let k = 0; k < responses; k += 1) ask(scene, { ...back, client: hostOf(k) }, 900, 0);
+  });
+  expect((await threatsOf(make)).length > 0).toBe(isFlood);
+});

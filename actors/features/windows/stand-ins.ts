@@ -1,0 +1,29 @@
+/**
+ * A router may answer SNMP from another of its addresses, so that a walk looks like a flood in each direction. Its requests and
+ * responses alternate, whereas a flood does not wait and a spoofed broadcast gets many responses.
+ */
+import { acquaint, isOneHouse, spend } from './acquaintances.ts';
+import { mix, pair } from './sketch.ts';
+import type { Windows } from './windows.ts';
+
+const SNMP = 161;
+/** These replace the hash of a port to mean that a socket has sent a request, or has had a response from a stand-in. */
+const ASKED = mix(2 ** 21 + 2);
+const HEARD = mix(2 ** 21 + 3);
+const KEPT_S = 1;
+
+/** Follows the current datagram, which is unanswered, and returns whether it is a request or a response of such a walk. */
+export const followStandIn = ({ counterparts, segment: p }: Windows, view: DataView): boolean => {
+  const isRequest = p.destinationPort === SNMP;
+  if (isRequest === (p.sourcePort === SNMP) || !isOneHouse(p, view)) return false;
+  const socket = isRequest
+    ? pair(p.sourceHash, p.sourcePort)
+    : pair(p.destinationHash, p.destinationPort);
+  if (isRequest) {
+    acquaint(counterparts, socket, ASKED, p.second);
+    return spend(counterparts, socket, HEARD, p.second, KEPT_S);
+  }
+  if (!spend(counterparts, socket, ASKED, p.second, KEPT_S)) return false;
+  acquaint(counterparts, socket, HEARD, p.second);
+  return true;
+};
