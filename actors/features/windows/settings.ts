@@ -10,7 +10,7 @@ export type WindowSettings = {
   readonly reflectorPorts: readonly number[];
   /**
    * UDP services that take what they are sent and never answer: syslog, SNMP traps, flow records, statsd, collectd, GELF, Jaeger,
-   * and the ends of VXLAN and Geneve.
+   * Graphite, and the ends of VXLAN and Geneve.
    */
   readonly collectorPorts: readonly number[];
   /** A smaller datagram amplifies nothing. */
@@ -37,8 +37,8 @@ export const WINDOW_DEFAULTS: WindowSettings = {
     10001, 11211, 27015,
   ],
   collectorPorts: [
-    162, 514, 1514, 2055, 4739, 4789, 5140, 6081, 6343, 6831, 8089, 8094, 8125, 8472, 9995, 9996,
-    12201, 25826,
+    162, 514, 1514, 2003, 2055, 4739, 4789, 5140, 6081, 6343, 6831, 8089, 8094, 8125, 8472, 9995,
+    9996, 12201, 25826,
   ],
   reflectedPayloadBytesMin: 64,
   authSessionBytesMax: 8_192,

@@ -118,3 +118,13 @@ test.each([
   });
   expect((await threatsOf(make)).length > 0).toBe(isFlood);
 });
+
+test.each([
+  [2_003, []],
+  [2_002, ['dos']],
+])('a host sends metrics to UDP port %i', async (port, threats) => {
+  const make = steps(2_000, 5, (scene, atUs) =>
+    ask(scene, { client: CLIENT, server: SERVER, port, clientPort: 40_000, atUs }, 120, 0),
+  );
+  expect(await threatsOf(make)).toEqual(threats);
+});
