@@ -130,6 +130,22 @@ const sweptPeersPerPort: WindowStatistic = (view, row) => {
   return Math.min(peers, pairs / atLeastOne(ports));
 };
 
+/** A probe, and a retry or a reset. */
+const PACKETS_PER_PROBE_MAX = 2.5;
+
+/** Hosts probed without success, per port, if such probes are nearly all that the source sends beside its busiest peer. */
+const soughtPeersAside: WindowStatistic = (view, row) => {
+  const share = get.topPeerShare(view, row);
+  const failed = get.failedPeers(view, row);
+  if (share < 0.5 || failed < get.distinctPeers(view, row) / 2) return 0;
+  // The share may still come from a transfer that ended before the window.
+  const packets = Math.max(get.packets(view, row), get.topPeerPackets(view, row) / share);
+  if ((1 - share) * packets > PACKETS_PER_PROBE_MAX * failed) return 0;
+  // A half-open health check resets each connection that is accepted.
+  const checks = Math.min(get.synAck(view, row) - get.handshakes(view, row), get.rst(view, row));
+  return checks > failed / 2 ? 0 : failed / atLeastOne(get.failedPorts(view, row));
+};
+
 const isBroadcast: WindowStatistic = (view, row) => {
   const bytes = WINDOW.address.address(view, row);
   for (let i = 10; i < 16; i += 1) if (bytes[i] !== 0xff) return 0;
@@ -271,6 +287,7 @@ const derived: { readonly [name: string]: RuleStatistic } = {
   failedTcpPeersPerPort: (view, row) =>
     get.failedTcpPairs(view, row) / atLeastOne(get.failedTcpPorts(view, row)),
   soughtPeersPerPort,
+  soughtPeersAside,
   sweptPeersPerPort,
   /** The share of contacted hosts that did not respond. */
   failedPeerShare: (view, row) =>

@@ -74,6 +74,7 @@ const STATISTICS = lookupTable<string>({
   failedTcpPeersPerPort: 'hosts per TCP port probed without success',
   soughtPeersPerPort: 'hosts per TCP port probed without success',
   failedPeersOfTopPort: 'hosts probed on the same port without success',
+  soughtPeersAside: 'hosts probed on one port without success, beside heavy traffic to one host',
   sweptPeersPerPort: 'hosts probed on the same few ports without success (not TCP)',
   failedDatagramPeersOfTopPort: 'hosts probed on the same port without success (not TCP)',
   oddFlags: 'TCP packet(s) with an invalid combination of flags',

@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { incidentsOf } from '#test/kit/traffic/staged.ts';
+import { TCP, UDP } from '#test/lab/packet.ts';
+import { address, ephemeral, type Scene } from '#test/lab/scene.ts';
+import { talk } from '#test/lab/talk.ts';
+
+const SCANNER = '45.1.2.3';
+const SERVER = '10.1.1.5';
+
+type Part = (scene: Scene) => void;
+type Ends = (k: number) => readonly [from: string, to: string, port: number];
+
+/** Unanswered SYNs or datagrams, from second `fromS` to second `toS`. */
+const sends =
+  (
+    count: number,
+    [fromS, toS]: readonly [number, number],
+    ends: Ends,
+    protocol: number = TCP,
+  ): Part =>
+  ({ packets, beganUs, rng }) => {
+    for (let k = 0; k < count; k += 1) {
+      const [from, to, toPort] = ends(k);
+      packets.push({
+        ...{ from: address(from), to: address(to), fromPort: ephemeral(rng), toPort, protocol },
+        timeUs: Math.round(beganUs + 1e6 * (fromS + ((toS - fromS) * k) / count)),
+        flags: TCP_FLAG.syn,
+      });
+    }
+  };
+
+const scansIn = async (...parts: readonly Part[]): Promise<string[]> => {
+  const incidents = await incidentsOf((scene) => {
+    for (const part of parts) part(scene);
+  });
+  return incidents
+    .filter(({ threat }) => threat === 'port_scan')
+    .map(({ source, action }) => `${source || 'nobody'} ${action}`);
+};
+
+test.each([TCP, UDP])(
+  'a flood does not hide a sweep by the same source (protocol %i)',
+  async (protocol) => {
+    const flood = sends(6_000, [0, 6], () => [SCANNER, SERVER, 80]);
+    const sweep = sends(150, [2, 5], (k) => [SCANNER, `10.1.2.${k + 1}`, 5_060], protocol);
+    expect(await scansIn(flood, sweep)).toEqual([`${SCANNER} rate_limit`]);
+  },
+);
+
+test('a busy client whose dead peers each have their own port is no scanner', async () => {
+  const upload: Part = (scene) => {
+    const line = talk(scene, {
+      client: address(SCANNER),
+      server: address(SERVER),
+      port: 873,
+      atUs: scene.beganUs,
+    });
+    line.open();
+    for (let k = 0; k < 3_000; k += 1) line.say('client', 1_400);
+  };
+  const peers = sends(100, [2, 9], (k) => [SCANNER, `91.${k}.2.3`, 20_000 + k], UDP);
+  expect(await scansIn(upload, peers)).toEqual([]);
+});
