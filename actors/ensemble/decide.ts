@@ -5,6 +5,7 @@ import type { Cidr } from '#proto/ip.ts';
 import { isDenial, scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
 import { type AttackVector, countedSubject, plainVector, vectorsIn } from './attack-vectors.ts';
 import { clockMsOf, type Pending, type Verdict } from './batches.ts';
+import { isSoleScanner } from './beside-flood.ts';
 import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
 import { FAMILIES, type Family } from './families.ts';
@@ -315,7 +316,8 @@ const decideSubject = (
     const ofOthers = recalledOfOthers(recall, keys, suspect, opinions.slice(heard.length));
     const { isRecorded } = batch;
     const sighting = { subject: about, vote: decided, severity, ofOthers, vectors, isRecorded };
-    const incident = sight(config, deciding.incidents, { ...sighting, clockMs });
+    const isAlone = (): boolean => isSoleScanner(batch, row);
+    const incident = sight(config, deciding.incidents, { ...sighting, clockMs, isAlone });
     if (incident === undefined) continue;
     const told = withReasons(decided, recall, keys, row, heard);
     const facts =

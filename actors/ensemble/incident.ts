@@ -17,6 +17,8 @@ export type Sighting = {
   readonly ofOthers?: readonly Engine[];
   /** The vectors of a flood, as far as the sighting shows them. */
   readonly vectors?: readonly AttackVector[];
+  /** Whether no other source searches the target. That takes a pass over the batch, so it is asked only during a flood. */
+  readonly isAlone?: () => boolean;
   /** It comes from a recording, whose times may be out of order. */
   readonly isRecorded?: boolean;
   /** The capture time that the source has reached, if the batch shows it. */

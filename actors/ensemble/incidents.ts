@@ -257,7 +257,7 @@ export const sight = (
   sighting: Sighting,
 ): Incident | undefined => {
   const { subject, vote } = sighting;
-  if (isPartOfFlood(config, incidents, sighting)) return undefined;
+  if (isPartOfFlood(config, incidents, sighting) && !sighting.isAlone?.()) return undefined;
   if (isKnownAttack(config, incidents, sighting)) return undefined;
   if (vote.threat === 'anomaly') {
     if (isNamed(config, incidents, subject)) return undefined;

@@ -62,3 +62,33 @@ test('a busy client whose dead peers each have their own port is no scanner', as
   const peers = sends(100, [2, 9], (k) => [SCANNER, `91.${k}.2.3`, 20_000 + k], UDP);
   expect(await scansIn(upload, peers)).toEqual([]);
 });
+
+const botnet = sends(6_000, [0, 6], (k) => [`91.2.3.${1 + (k % 100)}`, SERVER, 443]);
+
+test('a distributed flood of one port does not hide a SYN scan of its target', async () => {
+  const scan = sends(200, [2, 5], (k) => [SCANNER, SERVER, k + 1]);
+  expect(await scansIn(botnet, scan)).toEqual([`${SCANNER} rate_limit`]);
+});
+
+test.each([61, 60_001])('bots that add a flood of %i ports are no scanners', async (ports) => {
+  const wide = sends(900, [2, 6], (k) => [`92.2.3.${1 + (k % 5)}`, SERVER, 1 + (k % ports)]);
+  expect(await scansIn(botnet, wide)).toEqual([]);
+});
+
+test('the SYNs of its own flood do not hide that a source searches for files', async () => {
+  const search: Part = (scene) => {
+    const line = talk(scene, {
+      client: address(SCANNER),
+      server: address(SERVER),
+      port: 80,
+      atUs: scene.beganUs + 2e6,
+    });
+    line.open();
+    for (let k = 0; k < 30; k += 1) {
+      line.say('client', 200, `GET /${(1e6 + k * 7_919).toString(36)} HTTP/1.1\r\n`);
+      line.say('server', 300, 'HTTP/1.1 404 Not Found');
+    }
+  };
+  const flood = sends(600, [0, 6], () => [SCANNER, SERVER, 443]);
+  expect(await scansIn(botnet, flood, search)).toEqual([`${SCANNER} rate_limit`]);
+});
