@@ -63,7 +63,7 @@ export const incidentKeys = (threat: Threat, subject: Subject): Keys => {
     case 'port_scan':
     case 'brute_force':
     case 'data_exfil':
-      return { own: `${threat}|${source || pair}`, others: [] };
+      return { own: `${threat}|${source || subject.sourceNetwork || pair}`, others: [] };
     case 'malware_c2':
     case 'anomaly':
       return { own: `${threat}|${pair}`, others: [] };
@@ -137,7 +137,9 @@ const isPartOfFlood = (
 ): boolean => {
   if (vote.threat !== 'port_scan' || subject.target === '') return false;
   if (isProven(vote.threat, subject)) return false;
-  return [`ddos|*>${subject.target}`, `dos|*>${subject.target}`].some((key) => {
+  // Carpet bombing has no target, and its senders together look like one scanner of the network.
+  const carpet = subject.sourceNetwork === undefined ? [] : ['ddos|*>'];
+  return [`ddos|*>${subject.target}`, `dos|*>${subject.target}`, ...carpet].some((key) => {
     const flood = peek(open, key);
     if (flood === undefined || gapMs(flood, subject) > config.coolDownS * 1000) return false;
     return flood.hasConnections === true || !isProven(flood.threat, subject);
@@ -210,6 +212,7 @@ const find = (
 /** Reuses the keys of the previous sighting if it had the same kind, addresses and threat. */
 const keysLike = (newest: Incidents['newest'], threat: Threat, subject: Subject): Keys => {
   const { kind, source, target } = subject;
+  if (subject.sourceNetwork !== undefined) return incidentKeys(threat, subject);
   const { about, keys } = newest;
   const isSame = about?.kind === kind && about.source === source && about.target === target;
   if (isSame && keys !== undefined && newest.threat === threat) return keys;

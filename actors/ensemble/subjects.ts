@@ -15,7 +15,7 @@ import {
 } from '#proto/flow-batch.ts';
 import { isGroup } from '#proto/group-address.ts';
 import { type HomeNetworks, isNamed } from '#proto/home-networks.ts';
-import { formatCidr, formatIp } from '#proto/ip.ts';
+import { formatCidr, formatIp, parseIp } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
 import { nameAt } from '#proto/known-addresses.ts';
 import { unreachable } from '#proto/result.ts';
@@ -41,6 +41,8 @@ export type Subject = {
   readonly target: string;
   /** The target of a finding that concerns only the source, or a flooded network. It is shown to operators, but policies must not use it. */
   readonly peer?: string;
+  /** The network of a scanner that keeps changing its address. Policies must not use it. */
+  readonly sourceNetwork?: string;
   /** The host that got the most packets of a source's window, even if too few to be its target. */
   readonly busiestTarget?: string;
   readonly ports: readonly number[];
@@ -203,7 +205,11 @@ export const subjectOf = (
   about?: 'source' | 'target',
 ): Subject => {
   if (about === 'source') return { ...subject, target: '', peer: subject.target, ports: [] };
-  if (about === 'target') return subjectOf(threat, { ...subject, source: '' });
+  if (about === 'target') {
+    const scanner = threat === 'port_scan' ? parseIp(subject.source) : undefined;
+    const network = scanner && { sourceNetwork: formatCidr(networkOf(scanner)) };
+    return subjectOf(threat, { ...subject, source: '', ...network });
+  }
   if (threat === 'malware_c2' && subject.hasSwollenEchoes === true) {
     return { ...subject, protocol: 'icmp', ports: [], proof: UNPROVEN };
   }

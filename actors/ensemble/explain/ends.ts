@@ -106,6 +106,13 @@ const othersOf = ({ src_ip }: AnomalyPayload, evidence: Json): readonly string[]
   ];
 };
 
+/** The /64 of a scanner that keeps changing its address; '' for any other incident. */
+const scannerNetworkOf = ({ engines }: AnomalyPayload, evidence: Json): string => {
+  const isRotated = engines.some(({ reasons }) => reasons[0]?.feature === 'habit.rotatedProbes');
+  const source = isRotated && parseIp(flow.safeParse(evidence).data?.subject.source ?? '');
+  return source ? formatCidr(networkOf(source)) : '';
+};
+
 export type EndWords = {
   readonly from: string;
   readonly to: string;
@@ -132,7 +139,11 @@ export const endWords = (payload: AnomalyPayload, evidence: Json): EndWords => {
   const mayBeOne = hints.length > 0 && !hasManyPeers(payload);
   const receivers = mayBeOne ? 'one or more addresses' : 'several addresses';
   return {
-    from: listed(sources) || payload.src_ip || `${senders}${orProtected}`,
+    from:
+      listed(sources) ||
+      payload.src_ip ||
+      scannerNetworkOf(payload, evidence) ||
+      `${senders}${orProtected}`,
     to: listed(targets) || payload.dst_ip || `${receivers}${orProtected}`,
     notes: [
       ...hints,

@@ -129,6 +129,12 @@ const HABITS = lookupTable<Words>({
     text: (n) => `${figure(n)} ports of one host probed without success within an hour`,
     limit: figure,
   },
+  rotatedProbes: {
+    text: (n) =>
+      `${figure(n)} ports or hosts probed without success from changing addresses of one IPv6 /64`,
+    limit: figure,
+    countsPeers: true,
+  },
   copiedDirectory: {
     text: (bytes) =>
       `${figure(bytes / 1000)} KB of directory replication went to a host that is not known as a domain controller (DCSync)`,

@@ -43,7 +43,8 @@ const SERVED_MAX = 64;
 const KEPT = { served: SERVED_MAX + 1, failed: SERVED_MAX / SERVED_SHARE_MAX } as const;
 
 const TCP = 6;
-const UNUSABLE =
+/** A flow with one of these marks does not show who failed, or when. */
+export const UNUSABLE =
   FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown | FLOW_MARK.oneWay | FLOW_MARK.excerpt;
 const { get, size, offset } = FLOW;
 

@@ -38,11 +38,13 @@ import {
   noteInternal,
   type Refused,
 } from './refused.ts';
+import { newRotations, ROTATED_SERVICES, type Rotations, tryFromNetwork } from './rotation.ts';
 import { judgeSurge, noteExternalVisit, type Surges } from './surges.ts';
 
 export type Tries = {
   readonly alike: Alike;
   readonly inVain: InVain;
+  readonly rotations: Rotations;
   readonly refused: Refused;
   readonly census: Census;
   readonly looks: Looks;
@@ -55,6 +57,7 @@ export type Tries = {
 export const newTries = ({ habitHostsMax, habitPairsMax }: MathConfig): Tries => ({
   alike: newAlike(habitPairsMax),
   inVain: newInVain(habitPairsMax),
+  rotations: newRotations(),
   refused: newRefused(),
   census: newCensus(habitHostsMax),
   looks: newLooks(habitPairsMax),
@@ -151,6 +154,12 @@ const judgeFlows = (tries: Tries, known: Known, batch: Batch): Accusation[] => {
     if (ports !== undefined) {
       const reasons = reason('portsInVain', ports, PORTS_IN_VAIN);
       accusations.push({ subject, ...accused('port_scan', 'both', reasons) });
+      continue;
+    }
+    const services = tryFromNetwork(tries.rotations, known.home, columns, subject, vectors);
+    if (services !== undefined) {
+      const reasons = reason('rotatedProbes', services, ROTATED_SERVICES);
+      accusations.push({ subject, ...accused('port_scan', 'target', reasons) });
       continue;
     }
     callFromInside(tries.refused, known.home.named, columns, subject, vectors);

@@ -92,3 +92,23 @@ test('the SYNs of its own flood do not hide that a source searches for files', a
   const flood = sends(600, [0, 6], () => [SCANNER, SERVER, 443]);
   expect(await scansIn(botnet, flood, search)).toEqual([`${SCANNER} rate_limit`]);
 });
+
+const rotated = (k: number, network = 2): string => `2a01:4f8:1:${network}:9::${k.toString(16)}`;
+const host = (k: number): string => `2001:db8:1::${k + 1}`;
+
+test.each<[string, Ends, number]>([
+  ['the ports of a host', (k) => [rotated(k), host(0), k + 1], 1],
+  ['one port of many hosts', (k) => [rotated(k), host(k), 22], 1],
+  ['many hosts, from two networks', (k) => [rotated(k, k % 2), host(k), 22], 2],
+  ['a few servers that are down', (k) => [rotated(k), host(k % 8), 443], 0],
+  ['many hosts, through a translator', (k) => [`64:ff9b::5db8:${k}`, host(k), 22], 0],
+  ['many hosts of their own site', (k) => [`2001:db8:1:2:9::${k}`, host(k), 7_680], 0],
+])('changing addresses of a /64 that fail at %s', async (_, ends, scans) => {
+  expect(await scansIn(sends(100, [0, 20], ends))).toEqual(Array(scans).fill('nobody none'));
+});
+
+test('carpet bombing from one /64 that begins slowly is no scan', async () => {
+  const carpet = sends(18_000, [0, 12], (k) => [rotated(k), host(k % 200), 1 + (k % 7)]);
+  const onset = sends(100, [-2, 0], (k) => [rotated(k), host(k), 80]);
+  expect(await scansIn(onset, carpet)).toEqual([]);
+});
