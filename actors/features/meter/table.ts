@@ -78,6 +78,17 @@ const isReversed = (view: DataView, base: number): boolean => {
   return view.getUint16(base + P.sourcePort, true) > view.getUint16(base + P.destinationPort, true);
 };
 
+/** The bucket of the key that begins at index `at` of `keys`. */
+const bucketOf = ({ buckets }: FlowTable, keys: Uint32Array, at: number): number => {
+  let hash = 0x9747b28c | 0;
+  for (let i = at; i < at + KEY; i++) {
+    hash = Math.imul(hash ^ keys[i]!, 0x85ebca6b);
+    hash ^= hash >>> 13;
+  }
+  hash = Math.imul(hash ^ (hash >>> 16), 0xc2b2ae35);
+  return (hash ^ (hash >>> 15)) & (buckets.length - 1);
+};
+
 /** Puts the key of a packet into table.key and returns its bucket. */
 export const keyOf = (table: FlowTable, view: DataView, row: number): number => {
   const base = row * PACKET_BYTES;
@@ -94,13 +105,7 @@ export const keyOf = (table: FlowTable, view: DataView, row: number): number => 
   const to = view.getUint16(base + P.destinationPort, true);
   key[8] = (reversed ? (to << 16) | from : (from << 16) | to) >>> 0;
   key[9] = view.getUint8(base + P.protocol);
-  let hash = 0x9747b28c;
-  for (let i = 0; i < KEY; i++) {
-    hash = Math.imul(hash ^ key[i]!, 0x85ebca6b);
-    hash ^= hash >>> 13;
-  }
-  hash = Math.imul(hash ^ (hash >>> 16), 0xc2b2ae35);
-  return (hash ^ (hash >>> 15)) & (table.buckets.length - 1);
+  return bucketOf(table, key, 0);
 };
 
 /** The slot of the flow whose key is in table.key, or -1. */
@@ -157,18 +162,8 @@ export const insert = (table: FlowTable, bucket: number): number => {
   return slot;
 };
 
-const bucketOf = (table: FlowTable, slot: number): number => {
-  let hash = 0x9747b28c;
-  for (let i = 0; i < KEY; i++) {
-    hash = Math.imul(hash ^ table.keys[slot * KEY + i]!, 0x85ebca6b);
-    hash ^= hash >>> 13;
-  }
-  hash = Math.imul(hash ^ (hash >>> 16), 0xc2b2ae35);
-  return (hash ^ (hash >>> 15)) & (table.buckets.length - 1);
-};
-
 export const remove = (table: FlowTable, slot: number, from: Queue): void => {
-  const bucket = bucketOf(table, slot);
+  const bucket = bucketOf(table, table.keys, slot * KEY);
   let at = table.buckets[bucket]!;
   if (at === slot) table.buckets[bucket] = table.chain[slot]!;
   else {

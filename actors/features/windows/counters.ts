@@ -77,19 +77,16 @@ export const COARSE_SECONDS = 10;
 
 /**
  * The counters of `buckets` consecutive spans. A host's rings begin with the stamps of all their buckets, so that a search for some
- * spans does not touch the other buckets.
+ * spans does not touch the other buckets. The buckets follow without gaps, each as wide as the host needs.
  */
-export type Ring = { readonly stamps: number; readonly at: number; readonly buckets: number };
+export type Ring = { readonly first: number; readonly buckets: number };
 const STAMPS = FINE_BUCKETS + COARSE_BUCKETS;
-export const FINE: Ring = { stamps: 0, at: STAMPS, buckets: FINE_BUCKETS };
-export const COARSE: Ring = {
-  stamps: FINE_BUCKETS,
-  at: STAMPS + FINE_BUCKETS * BUCKET,
-  buckets: COARSE_BUCKETS,
-};
+export const FINE: Ring = { first: 0, buckets: FINE_BUCKETS };
+export const COARSE: Ring = { first: FINE_BUCKETS, buckets: COARSE_BUCKETS };
 /** The bucket of a span. `>>> 0` makes this an integer remainder, which is ten times as fast as a floating-point one. */
-const bucketOf = ({ buckets }: Ring, stamp: number): number => (stamp >>> 0) % buckets;
-export const RING_NUMBERS = COARSE.at + COARSE_BUCKETS * BUCKET;
+const bucketOf = ({ first, buckets }: Ring, stamp: number): number =>
+  first + ((stamp >>> 0) % buckets);
+export const RING_NUMBERS = STAMPS + STAMPS * BUCKET;
 
 /** The newest packets are counted in the bucket at offset `at` of `numbers`, which is added to the rings once a second. */
 export type Counted = {
@@ -104,23 +101,28 @@ export type Counted = {
   slowSecond: number;
 };
 
+/** The stamp of a bucket that holds stale counts. It must lie before every span, even one that begins before 1970. */
+const UNUSED = Number.NEGATIVE_INFINITY;
+
 export const clearCounters = (counted: Counted): void => {
   const { numbers, at, rings, ringsAt } = counted;
   counted.width = WIDTH_MIN;
   numbers.fill(0, at, at + WIDTH_MIN);
   numbers[at + STAMP] = -1;
-  // An unused bucket holds stale counts. It must lie before every span, even one that begins before 1970.
-  rings.fill(Number.NEGATIVE_INFINITY, ringsAt, ringsAt + STAMPS);
+  rings.fill(UNUSED, ringsAt, ringsAt + STAMPS);
 };
 
-/** Zeroes the unused cache lines up to that of `counter`, and starts to use them. */
+/** Adds zeroed cache lines to each bucket, up to that of `counter`. The last bucket moves first, so that none is overwritten. */
 const widen = (counted: Counted, counter: number): void => {
   const { numbers, at, rings, ringsAt, width } = counted;
   const wider = LINE * (Math.floor(counter / LINE) + 1);
   // For so few elements a loop is faster than `fill`, which calls out of compiled code.
   for (let i = at + width; i < at + wider; i += 1) numbers[i] = 0;
-  for (let bucket = ringsAt + STAMPS; bucket < ringsAt + RING_NUMBERS; bucket += BUCKET) {
-    for (let i = bucket + width; i < bucket + wider; i += 1) rings[i] = 0;
+  for (let bucket = STAMPS - 1; bucket >= 0; bucket -= 1) {
+    if (rings[ringsAt + bucket] === UNUSED) continue;
+    const from = ringsAt + STAMPS + bucket * width;
+    const to = ringsAt + STAMPS + bucket * wider;
+    for (let i = wider - 1; i >= 0; i -= 1) rings[to + i] = i < width ? rings[from + i]! : 0;
   }
   counted.width = wider;
 };
@@ -129,13 +131,13 @@ const widen = (counted: Counted, counter: number): void => {
 const pour = (counted: Counted, ring: Ring, stamp: number): void => {
   const { numbers, at, rings, ringsAt, width } = counted;
   const bucket = bucketOf(ring, stamp);
-  const to = ringsAt + ring.at + bucket * BUCKET;
-  const held = rings[ringsAt + ring.stamps + bucket]!;
+  const to = ringsAt + STAMPS + bucket * width;
+  const held = rings[ringsAt + bucket]!;
   // The bucket already belongs to a later span.
   if (held > stamp) return;
   if (held < stamp) {
     for (let i = 1; i < width; i += 1) rings[to + i] = numbers[at + i]!;
-    rings[ringsAt + ring.stamps + bucket] = stamp;
+    rings[ringsAt + bucket] = stamp;
     return;
   }
   rings[to + FIRST_US] = Math.min(rings[to + FIRST_US]!, numbers[at + FIRST_US]!);
@@ -204,15 +206,15 @@ export const lastUsOf = (sums: Sums): number => sums[LAST_US]!;
 
 /** Whether the ring has counted anything in the span `stamp`. */
 export const isHeld = ({ rings, ringsAt }: Counted, ring: Ring, stamp: number): boolean =>
-  rings[ringsAt + ring.stamps + bucketOf(ring, stamp)] === stamp;
+  rings[ringsAt + bucketOf(ring, stamp)] === stamp;
 
 /** Reads a counter below WIDTH_MIN from the bucket of span `stamp`. The ring must hold that span. */
 export const countIn = (
-  { rings, ringsAt }: Counted,
+  { rings, ringsAt, width }: Counted,
   ring: Ring,
   stamp: number,
   counter: number,
-): number => rings[ringsAt + ring.at + bucketOf(ring, stamp) * BUCKET + counter]!;
+): number => rings[ringsAt + STAMPS + bucketOf(ring, stamp) * width + counter]!;
 
 /** The sum of one counter over the buckets stamped `from`..`to`. */
 export const sumOf = (
@@ -224,17 +226,17 @@ export const sumOf = (
 ): number => {
   if (counter >= width) return 0;
   let sum = 0;
-  for (let bucket = 0; bucket < ring.buckets; bucket += 1) {
-    const stamp = rings[ringsAt + ring.stamps + bucket]!;
+  for (let bucket = ring.first; bucket < ring.first + ring.buckets; bucket += 1) {
+    const stamp = rings[ringsAt + bucket]!;
     if (stamp < from || stamp > to) continue;
-    sum += rings[ringsAt + ring.at + bucket * BUCKET + counter]!;
+    sum += rings[ringsAt + STAMPS + bucket * width + counter]!;
   }
   return sum;
 };
 
 /** Whether the host has reached `packetsMin` packets or `flowsMin` new flows in the seconds `from`..`to`. */
 export const hasEither = (
-  { rings, ringsAt }: Counted,
+  { rings, ringsAt, width }: Counted,
   from: number,
   to: number,
   packetsMin: number,
@@ -243,9 +245,9 @@ export const hasEither = (
   let packets = 0;
   let flows = 0;
   for (let bucket = 0; bucket < FINE_BUCKETS; bucket += 1) {
-    const stamp = rings[ringsAt + FINE.stamps + bucket]!;
+    const stamp = rings[ringsAt + bucket]!;
     if (stamp < from || stamp > to) continue;
-    const at = ringsAt + FINE.at + bucket * BUCKET;
+    const at = ringsAt + STAMPS + bucket * width;
     packets += rings[at + C.packets]!;
     flows += rings[at + C.flows]!;
   }
@@ -263,10 +265,10 @@ export const sumRing = (
   for (let i = 0; i < BUCKET; i += 1) sums[i] = 0;
   let firstUs = Number.POSITIVE_INFINITY;
   let lastUs = 0;
-  for (let bucket = 0; bucket < ring.buckets; bucket += 1) {
-    const stamp = rings[ringsAt + ring.stamps + bucket]!;
+  for (let bucket = ring.first; bucket < ring.first + ring.buckets; bucket += 1) {
+    const stamp = rings[ringsAt + bucket]!;
     if (stamp < from || stamp > to) continue;
-    const at = ringsAt + ring.at + bucket * BUCKET;
+    const at = ringsAt + STAMPS + bucket * width;
     for (let i = FIRST_COUNTER; i < width; i += 1) sums[i] = sums[i]! + rings[at + i]!;
     firstUs = Math.min(firstUs, rings[at + FIRST_US]!);
     lastUs = Math.max(lastUs, rings[at + LAST_US]!);

@@ -8,11 +8,10 @@ import type { WindowSide } from '#proto/flow-batch.ts';
 import { clear, type Lru, newLru, peek, put, remove, sizeOf } from '#proto/lru.ts';
 import { hasSlowEvents } from './counters.ts';
 import {
+  ADDRESS_WORDS,
   FAILED_PAIRS,
-  HOST_NUMBERS,
   type Host,
   type HostMemory,
-  isAt,
   newHost,
   newHostMemory,
   recycle,
@@ -33,6 +32,8 @@ export type HostTable = {
   readonly memory: HostMemory;
   /** A hash index with linear probing. Each slot holds 1 + a host's index in `places`, and 0 ends the search. */
   readonly index: Int32Array;
+  /** The addresses of `places`. They lie together, so that a search stays in the cache. */
+  readonly addresses: Int32Array;
   /** The indexes in `places` that are in use, which may be only a few of them. */
   readonly taken: Set<number>;
   readonly candidates: Lru<Key, number>;
@@ -61,6 +62,7 @@ export const newHostTable = (side: WindowSide, hostsMax: number): HostTable => (
   memory: newHostMemory(hostsMax),
   // The index is at most half full, so searches are short.
   index: new Int32Array(2 ** Math.ceil(Math.log2(2 * hostsMax))),
+  addresses: new Int32Array(ADDRESS_WORDS * hostsMax),
   taken: new Set(),
   candidates: newLru(),
   traces: new Int32Array(2 ** Math.ceil(Math.log2(TRACES_PER_HOST * hostsMax))),
@@ -91,9 +93,15 @@ const keyOf = (view: DataView, offset: number): Key => {
   return (a | b) === 0 && c === V4_PREFIX ? d : `${a}:${b}:${c}:${d}`;
 };
 
+const isAt = (addresses: Int32Array, at: number, view: DataView, offset: number): boolean =>
+  addresses[at + 3] === view.getInt32(offset + 12, true) &&
+  addresses[at + 2] === view.getInt32(offset + 8, true) &&
+  addresses[at + 1] === view.getInt32(offset + 4, true) &&
+  addresses[at] === view.getInt32(offset, true);
+
 /** The host with the address at `offset` of `view`, whose hash is `hash`. */
 export const find = (
-  { index, places, memory }: HostTable,
+  { index, places, addresses }: HostTable,
   hash: number,
   view: DataView,
   offset: number,
@@ -101,7 +109,7 @@ export const find = (
   const mask = index.length - 1;
   for (let at = hash & mask; index[at] !== 0; at = (at + 1) & mask) {
     const place = index[at]! - 1;
-    if (isAt(memory.numbers, place * HOST_NUMBERS, view, offset)) return places[place];
+    if (isAt(addresses, place * ADDRESS_WORDS, view, offset)) return places[place];
   }
   return undefined;
 };
@@ -213,6 +221,9 @@ export const touch = (
   const place = freePlace(table, second);
   const host = table.places[place]!;
   recycle(host, hash, view, offset);
+  for (let i = 0; i < ADDRESS_WORDS; i += 1) {
+    table.addresses[place * ADDRESS_WORDS + i] = view.getInt32(offset + 4 * i, true);
+  }
   enter(table, place);
   return host;
 };

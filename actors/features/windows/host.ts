@@ -35,19 +35,16 @@ import {
 } from './sketch.ts';
 
 /**
- * A host's numbers begin with the bucket for its newest packets. The next cache line holds the four words of its address, which is the
- * lookup key, its weight, and the masks of its filled histogram bins. The heavy hitters follow, and then the histograms of peers,
- * destination ports and lengths.
+ * A host's numbers begin with the bucket for its newest packets. The next cache line holds its weight and the masks of its filled
+ * histogram bins. The heavy hitters follow, and then the histograms of peers, destination ports and lengths.
  */
-const ADDRESS = BUCKET;
-/** A decaying count of recent packets. The host with the lowest weight is evicted. */
-const WEIGHT = ADDRESS + 4;
+const WEIGHT = BUCKET;
 const FILLED = WEIGHT + 1;
 export const TOP_PEERS = FILLED + 3;
 export const TOP_PORTS = TOP_PEERS + HEAVY_NUMBERS;
 export const TOP_SOURCE_PORTS = TOP_PORTS + HEAVY_NUMBERS;
 const BINS = 8 * Math.ceil((TOP_SOURCE_PORTS + HEAVY_NUMBERS) / 8);
-export const HOST_NUMBERS = BINS + 3 * HISTOGRAM_BINS;
+const HOST_NUMBERS = BINS + 3 * HISTOGRAM_BINS;
 
 const histogram = (number: number): Histogram => ({
   bins: BINS + number * HISTOGRAM_BINS,
@@ -58,7 +55,7 @@ export const PORT_CLASSES = histogram(1);
 export const LENGTH_CLASSES = histogram(2);
 
 /** A host's words hold the heads of its sketches, its address, the addresses of its heaviest peers, and the sketches. */
-const ADDRESS_WORDS = 4;
+export const ADDRESS_WORDS = 4;
 const OWN_ADDRESS = 16;
 const PEER_ADDRESSES = OWN_ADDRESS + ADDRESS_WORDS;
 const SKETCHES = PEER_ADDRESSES + HEAVY_KEYS * ADDRESS_WORDS;
@@ -276,11 +273,8 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
     clearDistinct(words, items, wordsAt);
   }
   const { numbers, at } = host;
-  numbers.fill(0, at + ADDRESS, at + HOST_NUMBERS);
+  numbers.fill(0, at + WEIGHT, at + HOST_NUMBERS);
   for (const heavy of [TOP_PEERS, TOP_PORTS, TOP_SOURCE_PORTS]) clearHeavy(numbers, at + heavy);
-  for (let i = 0; i < 4; i += 1) {
-    numbers[at + ADDRESS + i] = view.getUint32(offset + 4 * i, true);
-  }
   clearCounters(host);
   host.agedSecond = host.lastSecond = host.slowSecond = 0;
   forgetClients(host);
@@ -299,16 +293,9 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.burst = host.burstSecond = host.burstNext = 0;
 };
 
-/** Whether the address of the host whose numbers begin `at` is the one at `offset` of `view`. */
-export const isAt = (numbers: Float64Array, at: number, view: DataView, offset: number): boolean =>
-  numbers[at + ADDRESS + 3] === view.getUint32(offset + 12, true) &&
-  numbers[at + ADDRESS + 2] === view.getUint32(offset + 8, true) &&
-  numbers[at + ADDRESS + 1] === view.getUint32(offset + 4, true) &&
-  numbers[at + ADDRESS] === view.getUint32(offset, true);
-
-export const writeAddress = ({ numbers, at }: Host, view: DataView, offset: number): void => {
+export const writeAddress = ({ words, wordsAt }: Host, view: DataView, offset: number): void => {
   for (let i = 0; i < ADDRESS_WORDS; i += 1) {
-    view.setUint32(offset + 4 * i, numbers[at + ADDRESS + i]!, true);
+    view.setUint32(offset + 4 * i, words[wordsAt + OWN_ADDRESS + i]!, true);
   }
 };
 
@@ -363,7 +350,7 @@ export const unmarkFailure = (
   unmark(words, FAILED_TCP_PORTS, portHash, wordsAt);
 };
 
-/** The stored weight fades only when the host is active, so the time since then is applied here. */
+/** A decaying count of recent packets. The stored one fades only when the host is active, so the time since then is applied here. */
 export const weightOf = ({ numbers, at, agedSecond }: Host, second: number): number =>
   numbers[at + WEIGHT]! * keptAfter(Math.max(0, second - agedSecond));
 

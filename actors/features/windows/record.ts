@@ -86,10 +86,12 @@ const BYTES_TO = Uint16Array.from(SUMMED_BYTES, (name) => WINDOW.offset[name]);
 const writeSums = (view: DataView, row: number, sums: Sums): void => {
   const at = row * WINDOW.size;
   for (let i = 0; i < FROM.length; i += 1) {
-    view.setUint32(at + TO[i]!, Math.max(0, sums[FROM[i]!]!), true);
+    const sum = sums[FROM[i]!]!;
+    if (sum > 0) view.setUint32(at + TO[i]!, sum, true);
   }
   for (let i = 0; i < BYTES_FROM.length; i += 1) {
-    view.setFloat64(at + BYTES_TO[i]!, Math.round(Math.max(0, sums[BYTES_FROM[i]!]!)), true);
+    const sum = sums[BYTES_FROM[i]!]!;
+    if (sum > 0) view.setFloat64(at + BYTES_TO[i]!, Math.round(sum), true);
   }
 };
 

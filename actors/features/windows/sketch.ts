@@ -104,6 +104,7 @@ export const mark = (
 
 /** Removes an item whose attempt was answered. Other items in the same slot are removed too. */
 export const unmark = (words: Uint32Array, items: Distinct, hash: number, from = 0): void => {
+  if (words[from + items.head] === 0) return;
   const counts = from + items.at;
   const place = counts + COUNTED_S + (hash & (items.slots - 1));
   recount(words, from + items.head, counts, words[place]!, -1);
@@ -145,7 +146,8 @@ export const distinct = (
 ): number => {
   // 0 means never, and some captures have timestamps near 1970.
   const hit = hitSince(words, items, Math.max(fromSecond, 1), from);
-  if (hit === 0) return 0;
+  // The correction for collisions rounds to nothing for so few items.
+  if (2 * hit * hit <= items.slots) return hit;
   return Math.round(items.slots * Math.log(items.slots / Math.max(items.slots - hit, 1)));
 };
 
@@ -211,6 +213,7 @@ export const entropyBits = (
   { bins, filled }: Histogram,
 ): number => {
   const all = numbers[from + filled]! | 0;
+  if ((all & (all - 1)) === 0) return 0;
   let total = 0;
   for (let rest = all; rest !== 0; rest &= rest - 1) total += numbers[from + bins + lowest(rest)]!;
   let bits = 0;
