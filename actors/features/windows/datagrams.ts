@@ -95,6 +95,8 @@ const hasFallenBack = (
   weight: number,
 ): boolean =>
   p.destinationPort === HTTP3 &&
+  // QUIC is never fragmented, and each later fragment would repeat the withdrawal.
+  !p.isFragment &&
   weight === RETRY_WEIGHT &&
   connections.weights[at + E.lightest] === 1 &&
   connections.weights[at + E.unheard]! <= BEFORE_FALLBACK_MAX &&
@@ -109,7 +111,9 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
     weights[at] = 0;
     return -before;
   }
-  if (!turn.unanswered || followStandIn(windows, view)) return 0;
+  if (!turn.unanswered) return 0;
+  const ofWalk = followStandIn(windows, view);
+  if (ofWalk === 0) return 0;
   noteCounterpart(windows);
   if (isToSubnet(windows.segment, view)) noteSearch(windows, true);
   const isStream = continuesStream(windows, turn);
@@ -119,7 +123,8 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
   const lightest = isWanted ? CALLED_WEIGHT : weights[turn.at + E.lightest] || 1;
   const ofEnds = weightOfEnds(windows, view, turn);
   const weight = Math.min(ofEnds, lightest, ofCall);
-  const added = hasFallenBack(windows, turn, ofEnds) ? weight - before * (1 - weight) : weight;
+  const withdrawn = hasFallenBack(windows, turn, ofEnds) ? before * (1 - weight) : 0;
+  const added = Math.min(weight, ofWalk) - withdrawn;
   weights[turn.at + E.lightest] = weight;
   weights[at] = before + added;
   return added;

@@ -102,8 +102,11 @@ const countUnasked = (windows: Windows, host: Host, view: DataView, turn: Turn):
       plus(host, C.reflectedPackets, weight);
       plus(host, C.reflectedBytes, weight * ipBytes);
     }
-  } else if (isIcmp(protocol)) plus(host, C.icmpPackets, weightOfPing(windows, view, turn));
-  else if (turn.stray || turn.unanswered) plus(host, C.strays, weighStray(windows, view, turn));
+  } else if (isIcmp(protocol)) {
+    // The sender's count must stay whole, because it shows whether the busiest peer is the end of an ICMP tunnel.
+    const isSender = host.hash === windows.segment.sourceHash;
+    plus(host, C.icmpPackets, isSender ? 1 : weightOfPing(windows, view, turn));
+  } else if (turn.stray || turn.unanswered) plus(host, C.strays, weighStray(windows, view, turn));
 };
 
 /** Counts the peer and the ports of an initiator's packet. The peer's address is at `peerAt`. */

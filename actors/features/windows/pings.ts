@@ -36,5 +36,7 @@ export const weightOfPing = (windows: Windows, view: DataView, turn: Turn): numb
 export const pingsIn = (p: Segment, view: DataView, turn: Turn, facts: Facts): number => {
   const isPaced =
     facts.sentPackets >= PACED_MIN && facts.sentPackets <= Math.ceil(facts.seconds) + 1;
-  return isPaced && turn.answered && isOwnPing(p, view) ? ACQUAINTED_WEIGHT : facts.perSecond;
+  if (!isPaced || !turn.answered || !isOwnPing(p, view)) return facts.perSecond;
+  // The first ping counts in full, or a flood could change its address after every third one.
+  return Math.min(facts.perSecond, Math.max(ACQUAINTED_WEIGHT, 1 / facts.sentPackets));
 };

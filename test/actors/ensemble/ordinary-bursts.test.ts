@@ -1,8 +1,8 @@
 /** Ordinary traffic that looks unsolicited, each beside the attacks that could hide behind it. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { threatsOf } from '#test/kit/traffic/staged.ts';
-import { type Address, ICMP, TCP } from '#test/lab/packet.ts';
+import { incidentsOf, threatsOf } from '#test/kit/traffic/staged.ts';
+import { type Address, ICMP, TCP, UDP } from '#test/lab/packet.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { ask, talk } from '#test/lab/talk.ts';
 
@@ -127,4 +127,92 @@ test.each([
     ask(scene, { client: CLIENT, server: SERVER, port, clientPort: 40_000, atUs }, 120, 0),
   );
   expect(await threatsOf(make)).toEqual(threats);
+});
+
+const ping = ({ packets }: Scene, from: Address, to: Address, timeUs: number, reply = 56): void => {
+  packets.push({ protocol: ICMP, from, to, icmpType: 8, payload: 56, timeUs });
+  const back = { from: to, to: from, timeUs: timeUs + 500 };
+  packets.push({ protocol: ICMP, ...back, icmpType: 0, payload: reply });
+};
+
+test('flows show a flood that sends three pings from each address', async () => {
+  const make = steps(4_000, 5, (scene, atUs, n) => {
+    for (const afterUs of [0, 1e6, 2e6]) ping(scene, inside(n), SERVER, atUs + afterUs);
+  });
+  expect(await threatsOf(make, 'router')).toEqual(['ddos']);
+});
+
+test('an ICMP tunnel at the pace of a watcher gets a policy', async () => {
+  const make = steps(200, 200, (scene, atUs, n) => {
+    ping(scene, CLIENT, scattered(0), atUs, 100 + n);
+    if (n % 12 === 0) ask(scene, { client: CLIENT, server: SERVER, port: 53, atUs }, 40, 80);
+  });
+  expect((await incidentsOf(make)).map(({ action }) => action)).toContain('rate_limit');
+});
+
+test.each([
+  [4, false],
+  [6, true],
+])('%i known clients take turns at sending resets', async (clients, isFlood) => {
+  const make = steps(500 * clients, clients, (scene, timeUs, n) => {
+    const client = inside(Math.floor(n / 500));
+    if (n % 500 === 0)
+      talk(scene, { client, server: SERVER, port: 443, atUs: scene.beganUs }).open();
+    const ends = { from: client, to: SERVER, fromPort: 20_000 + n, toPort: 443 };
+    scene.packets.push({ ...ends, protocol: TCP, flags: TCP_FLAG.rst, timeUs });
+  });
+  expect((await threatsOf(make)).length > 0).toBe(isFlood);
+});
+
+test('responses from an accomplice do not hide a flood of the SNMP port', async () => {
+  const make = steps(10_000, 2, (scene, atUs) => {
+    ask(scene, { client: CLIENT, server: SERVER, port: 161, clientPort: 40_000, atUs }, 1_400, 0);
+    const back = { server: CLIENT, port: 40_000, clientPort: 161, atUs: atUs + 50 };
+    ask(scene, { ...back, client: inside(0) }, 1, 0);
+  });
+  expect(await threatsOf(make)).toEqual(['dos']);
+});
+
+test('a fragmented datagram after a fallback to TCP cancels no flood of fragments', async () => {
+  const make = steps(30, 6, (scene, atUs, n) => {
+    const ends = { client: scattered(n), server: SERVER, port: 443, clientPort: 50_000 };
+    for (let k = 0; k < 8; k += 1) ask(scene, { ...ends, atUs: atUs + k }, 1_200 + k, 0);
+    talk(scene, { ...ends, atUs: atUs + 100, tripUs: 1e3 }).open();
+    const part = { to: SERVER, protocol: UDP, payload: 1_400, moreFragments: true };
+    const own = { ...part, from: ends.client, timeUs: atUs + 1e4 };
+    scene.packets.push({ ...own, fromPort: 50_000, toPort: 443 });
+    for (let k = 1; k <= 30; k += 1) {
+      const later = { ...own, fragmentAt: 1_408 * k, timeUs: own.timeUs + k };
+      scene.packets.push(later, { ...later, from: scene.outside() });
+    }
+  });
+  expect(await threatsOf(make)).toEqual(['ddos']);
+});
+
+test('a burst of ACKs from a known client is a flood', async () => {
+  const make = steps(2_000, 0.5, (scene, timeUs, n) => {
+    if (n === 0)
+      talk(scene, { client: CLIENT, server: SERVER, port: 443, atUs: scene.beganUs }).open();
+    const ends = { from: CLIENT, to: SERVER, fromPort: 30_000 + n, toPort: 443 };
+    scene.packets.push({ ...ends, protocol: TCP, flags: TCP_FLAG.ack, timeUs });
+  });
+  expect(await threatsOf(make)).toEqual(['dos']);
+});
+
+test('an external host that tries STUN at public networks of the site is a scanner', async () => {
+  const make = steps(40, 10, (scene, atUs, n) =>
+    ask(scene, { client: scattered(0), server: address(`130.1.${n}.1`), port: 3_478, atUs }, 40, 0),
+  );
+  expect(await threatsOf(make)).toEqual(['port_scan']);
+});
+
+test('what is withdrawn for blocked QUIC does not cancel a slow flood', async () => {
+  const make = steps(200, 10, (scene, atUs) => {
+    const ends = { client: scene.outside(), server: SERVER, port: 443, clientPort: 50_000 };
+    for (const afterUs of [0, 1, 2, 3, 4, 5, 6, 5e3])
+      ask(scene, { ...ends, atUs: atUs + afterUs }, 1_200 + (afterUs % 9), 0);
+    talk(scene, { ...ends, atUs: atUs + 100, tripUs: 1e3 }).open();
+    for (let k = 0; k < 11; k += 1) ask(scene, { ...ends, client: scene.outside(), atUs }, 900, 0);
+  });
+  expect(await threatsOf(make)).toEqual(['ddos']);
 });
