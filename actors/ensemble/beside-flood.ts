@@ -20,6 +20,7 @@ const FLOOD_SHARE_MAX = 0.25;
 const TOP_PORT_SHARE_MIN = 0.1;
 /** A probe, and a retry or a reset. */
 const PACKETS_PER_PORT_MAX = 2.5;
+const NEGOTIATED_PORT_FROM = 10_000;
 /** Shorter windows are also written within a second, when those of the other sources are not there to compare with. */
 const SPAN_MS = 60_000;
 
@@ -42,6 +43,13 @@ const isNarrow = (view: DataView, server: number): boolean =>
 const movesOn = (view: DataView, source: number): boolean =>
   get.packets(view, source) <= PACKETS_PER_PORT_MAX * get.failedPorts(view, source);
 
+/**
+ * The flood itself makes clients fail at the ports that they have negotiated, as for passive FTP or calls. Flows may not show the
+ * negotiation until its connection ends, but those ports are high.
+ */
+const mayBeClient = (view: DataView, source: number): boolean =>
+  get.payloadBytes(view, source) > 0 || get.topPort(view, source) >= NEGOTIATED_PORT_FROM;
+
 const SEARCHES: readonly Search[] = [
   {
     own: get.failedPorts,
@@ -49,6 +57,7 @@ const SEARCHES: readonly Search[] = [
     ownMin: 27,
     isApart: (view, source, server) =>
       movesOn(view, source) &&
+      !mayBeClient(view, source) &&
       isNarrow(view, server) &&
       get.packets(view, source) <= FLOOD_SHARE_MAX * loadOf(view, server),
   },

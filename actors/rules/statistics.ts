@@ -132,12 +132,17 @@ const sweptPeersPerPort: WindowStatistic = (view, row) => {
 
 /** A probe, and a retry or a reset. */
 const PACKETS_PER_PROBE_MAX = 2.5;
+/** The slowest floods that are reported have a few more unsolicited packets, requests or connections in ten seconds. */
+const FLOOD_MIN = 500;
 
-/** Hosts probed without success, per port, if such probes are nearly all that the source sends beside its busiest peer. */
+/** Hosts probed without success, per port, if such probes are nearly all that the source sends beside a flood of its busiest peer. */
 const soughtPeersAside: WindowStatistic = (view, row) => {
   const share = get.topPeerShare(view, row);
   const failed = get.failedPeers(view, row);
   if (share < 0.5 || failed < get.distinctPeers(view, row) / 2) return 0;
+  // The busiest peer of a NAT router is its resolver or a tunnel, and those answer.
+  const load = unasked(view, row) + Math.max(get.requests(view, row), get.handshakes(view, row));
+  if (load - failed < FLOOD_MIN) return 0;
   // The share may still come from a transfer that ended before the window.
   const packets = Math.max(get.packets(view, row), get.topPeerPackets(view, row) / share);
   if ((1 - share) * packets > PACKETS_PER_PROBE_MAX * failed) return 0;

@@ -32,6 +32,9 @@ const SERVICES_KEPT = 256;
 const SOURCES_MIN = 10;
 /** A scanner moves on, with a retry at most. Clients succeed or keep retrying, and half of a flood's random ports are ephemeral. */
 const POINTS = { fresh: 2, repeated: -1, served: -4, ephemeral: -8 } as const;
+/** Browsers try many addresses of one CDN, and give up after one SYN if IPv4 works. */
+const BROWSED_PORTS: ReadonlySet<number> = new Set([80, 443]);
+const PROBE_PACKETS_MAX = 2;
 const NETWORK_DIGITS = 16;
 
 const { get, size, offset } = FLOW;
@@ -55,9 +58,15 @@ const isOfStranger = (home: Home, view: DataView, from: number, to: number): boo
 
 const pointsOf = ({ sources, services }: Rotation, view: DataView, row: number): number => {
   const port = get.destinationPort(view, row);
-  if (flowHandshake(view, row) === 'complete' || get.payloadBytes(view, row) > 0)
-    return POINTS.served;
+  const handshake = flowHandshake(view, row);
+  if (handshake === 'complete' || get.payloadBytes(view, row) > 0) return POINTS.served;
   if (port >= CLIENT_PORT_FROM) return POINTS.ephemeral;
+  const sent = get.forwardPackets(view, row);
+  if (sent > PROBE_PACKETS_MAX) return POINTS.repeated;
+  // A half-open health check resets the connection that was accepted.
+  if (sent > 1 && get.packets(view, row) > sent) return 0;
+  // A segment without a SYN may end a connection that the sensor has forgotten.
+  if (handshake === 'none' || BROWSED_PORTS.has(port)) return 0;
   const service = hashOf(view, row * size + offset.destination, port);
   if (!isAdded(services, service, SERVICES_KEPT)) return POINTS.repeated;
   isAdded(sources, hashOf(view, row * size + offset.source, 0), SOURCES_MIN);
