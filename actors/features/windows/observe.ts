@@ -43,7 +43,6 @@ import { followRecursion } from './recursion.ts';
 import { countRefusedRequest } from './refused-requests.ts';
 import { noteRedirect, noteRepeat, takeFetchBack } from './repeats.ts';
 import { allowForReport, countReport, expectReport } from './reports.ts';
-import { weighStray } from './resets.ts';
 import { followRoutine, noteFleet } from './routines.ts';
 import { isSought, noteSearch } from './searches.ts';
 import { readSegment, type Segment } from './segment.ts';
@@ -106,7 +105,7 @@ const countUnasked = (windows: Windows, host: Host, view: DataView, turn: Turn):
     // The sender's count must stay whole, because it shows whether the busiest peer is the end of an ICMP tunnel.
     const isSender = host.hash === windows.segment.sourceHash;
     plus(host, C.icmpPackets, isSender ? 1 : weightOfPing(windows, view, turn));
-  } else if (turn.stray || turn.unanswered) plus(host, C.strays, weighStray(windows, view, turn));
+  } else if (turn.stray || turn.unanswered) plus(host, C.strays);
 };
 
 /** Counts the peer and the ports of an initiator's packet. The peer's address is at `peerAt`. */

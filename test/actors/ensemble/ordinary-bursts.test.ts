@@ -1,8 +1,7 @@
 /** Ordinary traffic that looks unsolicited, each beside the attacks that could hide behind it. */
 import { expect, test } from 'vitest';
-import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { incidentsOf, threatsOf } from '#test/kit/traffic/staged.ts';
-import { type Address, ICMP, TCP, UDP } from '#test/lab/packet.ts';
+import { type Address, ICMP, UDP } from '#test/lab/packet.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { ask, talk } from '#test/lab/talk.ts';
 
@@ -86,20 +85,6 @@ test.each([
 });
 
 test.each([
-  ['its load balancer at once', CLIENT, 443, 0.5, []],
-  ['its load balancer for ten seconds', CLIENT, 443, 10, ['dos']],
-  ['a client of another service', CLIENT, 80, 0.5, ['dos']],
-  ['an external client', scattered(0), 443, 0.5, ['dos']],
-])('a server gets 2,000 resets from %s', async (_, client, port, seconds, threats) => {
-  const make = steps(2_000, seconds, (scene, timeUs, n) => {
-    if (n === 0) talk(scene, { client, server: SERVER, port, atUs: scene.beganUs }).open();
-    const ends = { from: client, to: SERVER, fromPort: 30_000 + n, toPort: 443 };
-    scene.packets.push({ ...ends, protocol: TCP, flags: TCP_FLAG.rst | TCP_FLAG.ack, timeUs });
-  });
-  expect(await threatsOf(make)).toEqual(threats);
-});
-
-test.each([
   ['once from another address', 1, 1, inside, false],
   ['once from the Internet', 1, 1, scattered, true],
   ['by five hosts', 1, 5, inside, true],
@@ -150,20 +135,6 @@ test('an ICMP tunnel at the pace of a watcher gets a policy', async () => {
   expect((await incidentsOf(make)).map(({ action }) => action)).toContain('rate_limit');
 });
 
-test.each([
-  [4, false],
-  [6, true],
-])('%i known clients take turns at sending resets', async (clients, isFlood) => {
-  const make = steps(500 * clients, clients, (scene, timeUs, n) => {
-    const client = inside(Math.floor(n / 500));
-    if (n % 500 === 0)
-      talk(scene, { client, server: SERVER, port: 443, atUs: scene.beganUs }).open();
-    const ends = { from: client, to: SERVER, fromPort: 20_000 + n, toPort: 443 };
-    scene.packets.push({ ...ends, protocol: TCP, flags: TCP_FLAG.rst, timeUs });
-  });
-  expect((await threatsOf(make)).length > 0).toBe(isFlood);
-});
-
 test('responses from an accomplice do not hide a flood of the SNMP port', async () => {
   const make = steps(10_000, 2, (scene, atUs) => {
     ask(scene, { client: CLIENT, server: SERVER, port: 161, clientPort: 40_000, atUs }, 1_400, 0);
@@ -187,16 +158,6 @@ test('a fragmented datagram after a fallback to TCP cancels no flood of fragment
     }
   });
   expect(await threatsOf(make)).toEqual(['ddos']);
-});
-
-test('a burst of ACKs from a known client is a flood', async () => {
-  const make = steps(2_000, 0.5, (scene, timeUs, n) => {
-    if (n === 0)
-      talk(scene, { client: CLIENT, server: SERVER, port: 443, atUs: scene.beganUs }).open();
-    const ends = { from: CLIENT, to: SERVER, fromPort: 30_000 + n, toPort: 443 };
-    scene.packets.push({ ...ends, protocol: TCP, flags: TCP_FLAG.ack, timeUs });
-  });
-  expect(await threatsOf(make)).toEqual(['dos']);
 });
 
 test('an external host that tries STUN at public networks of the site is a scanner', async () => {
