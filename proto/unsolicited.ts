@@ -112,3 +112,10 @@ export const isFlood: WindowStatistic = (view, row) => {
   const perPort = probes / atLeastOne(get.distinctPorts(view, row));
   return isOfMany || perPort >= ASKED_PER_PORT_MAX ? 1 : 0;
 };
+
+/** What a flood of any kind consists of: unsolicited packets, and requests or connections. */
+export const loadOf: WindowStatistic = (view, row) =>
+  unasked(view, row) + Math.max(get.requests(view, row), get.handshakes(view, row));
+
+/** A scanner sends a probe, and a retry or a reset. */
+export const PACKETS_PER_PROBE_MAX = 2.5;

@@ -3,7 +3,7 @@
  * scanner, but they share the work. A real scanner does nearly all the searching that the server sees, and is not the flood.
  */
 import { nameAt } from '#proto/known-addresses.ts';
-import { unasked } from '#proto/unsolicited.ts';
+import { loadOf, PACKETS_PER_PROBE_MAX, unasked } from '#proto/unsolicited.ts';
 import { WINDOW, type WindowStatistic, windowSide } from '#proto/window.ts';
 import type { Pending } from './batches.ts';
 
@@ -18,8 +18,6 @@ const RIVAL_MIN = 8;
 const FLOOD_SHARE_MAX = 0.25;
 /** A flood of up to ten ports sends this share to one of them. */
 const TOP_PORT_SHARE_MIN = 0.1;
-/** A probe, and a retry or a reset. */
-const PACKETS_PER_PORT_MAX = 2.5;
 const NEGOTIATED_PORT_FROM = 10_000;
 /** Shorter windows are also written within a second, when those of the other sources are not there to compare with. */
 const SPAN_MS = 60_000;
@@ -33,15 +31,12 @@ type Search = {
   readonly isApart: (view: DataView, source: number, server: number) => boolean;
 };
 
-const loadOf: WindowStatistic = (view, row) =>
-  unasked(view, row) + Math.max(get.requests(view, row), get.handshakes(view, row));
-
 const isNarrow = (view: DataView, server: number): boolean =>
   get.topPortShare(view, server) >= TOP_PORT_SHARE_MIN ||
   get.icmpPackets(view, server) + get.fragments(view, server) >= get.packets(view, server) / 2;
 
 const movesOn = (view: DataView, source: number): boolean =>
-  get.packets(view, source) <= PACKETS_PER_PORT_MAX * get.failedPorts(view, source);
+  get.packets(view, source) <= PACKETS_PER_PROBE_MAX * get.failedPorts(view, source);
 
 /**
  * The flood itself makes clients fail at the ports that they have negotiated, as for passive FTP or calls. Flows may not show the

@@ -20,6 +20,8 @@ import {
   halfOpen,
   isFlood,
   isSweep,
+  loadOf,
+  PACKETS_PER_PROBE_MAX,
   retries,
   unasked,
 } from '#proto/unsolicited.ts';
@@ -130,8 +132,6 @@ const sweptPeersPerPort: WindowStatistic = (view, row) => {
   return Math.min(peers, pairs / atLeastOne(ports));
 };
 
-/** A probe, and a retry or a reset. */
-const PACKETS_PER_PROBE_MAX = 2.5;
 /** The slowest floods that are reported have a few more unsolicited packets, requests or connections in ten seconds. */
 const FLOOD_MIN = 500;
 
@@ -141,8 +141,7 @@ const soughtPeersAside: WindowStatistic = (view, row) => {
   const failed = get.failedPeers(view, row);
   if (share < 0.5 || failed < get.distinctPeers(view, row) / 2) return 0;
   // The busiest peer of a NAT router is its resolver or a tunnel, and those answer.
-  const load = unasked(view, row) + Math.max(get.requests(view, row), get.handshakes(view, row));
-  if (load - failed < FLOOD_MIN) return 0;
+  if (loadOf(view, row) - failed < FLOOD_MIN) return 0;
   // The share may still come from a transfer that ended before the window.
   const packets = Math.max(get.packets(view, row), get.topPeerPackets(view, row) / share);
   if ((1 - share) * packets > PACKETS_PER_PROBE_MAX * failed) return 0;

@@ -177,3 +177,13 @@ test('what is withdrawn for blocked QUIC does not cancel a slow flood', async ()
   });
   expect(await threatsOf(make)).toEqual(['ddos']);
 });
+
+test('senders of many datagrams cannot take them back by connecting', async () => {
+  const make = steps(100, 10, (scene, atUs) => {
+    const ends = { client: scene.outside(), server: SERVER, port: 443, clientPort: 50_000 };
+    for (let k = 0; k < 30; k += 1) ask(scene, { ...ends, atUs: atUs + k }, 1_200 + k, 0);
+    talk(scene, { ...ends, atUs: atUs + 100, tripUs: 1e3 }).open();
+    ask(scene, { ...ends, atUs: atUs + 5e3 }, 1_250, 0);
+  });
+  expect(await threatsOf(make)).toContain('ddos');
+});

@@ -169,10 +169,17 @@ const spoofed = (count: number, ports: number): Part =>
 
 test.each([
   ['tries few of the flooded ports', [botnet, spoofed(900, 900), probes(60, 60)]],
+  ['sends much of the traffic', [spoofed(1_200, 1), probes(1_200, 600)]],
   ['keeps trying each port', [botnet, probes(300, 60)]],
   ['tries the ports of a wide flood', [spoofed(12_000, 60), probes(60, 60)]],
 ])('a sender that %s is part of the flood', async (_, parts) => {
   expect(await scansIn(...parts)).toEqual([]);
+});
+
+test('an internal host that retries one server and fails at many others is no scanner', async () => {
+  const retries = sends(6_000, [0, 6], () => ['10.1.1.9', SERVER, 80]);
+  const others = sends(150, [2, 5], (k) => ['10.1.1.9', `10.1.2.${k + 1}`, 5_060]);
+  expect(await scansIn(retries, others)).toEqual([]);
 });
 
 test('a flooder whose dead peers each have their own port is no scanner', async () => {
