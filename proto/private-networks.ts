@@ -49,14 +49,13 @@ export const haveOnePrefix = (view: DataView, a: number, b: number): boolean => 
   return first !== 0 || view.getUint32(a + 10) === view.getUint32(b + 10);
 };
 
-/**
- * A translator in front of IPv6-only servers maps the whole IPv4 Internet into a /96, usually one of the site's own (RFC 7755). So an
- * address that may end in an IPv4 address is judged by the /16 of that.
- */
+/** A translator in front of IPv6-only servers maps the whole IPv4 Internet into a /96, usually one of the site's own (RFC 7755). */
+export const mayBeTranslated = (view: DataView, at: number): boolean =>
+  view.getUint32(at + 8) === 0 && view.getUint8(at + 12) !== 0;
+
+/** An address that may end in an IPv4 address is judged by the /16 of that. */
 const mayBeFromAfar = (view: DataView, at: number, peerAt: number): boolean =>
-  view.getUint32(at + 8) === 0 &&
-  view.getUint8(at + 12) !== 0 &&
-  view.getUint16(at + 12) !== view.getUint16(peerAt + 12);
+  mayBeTranslated(view, at) && view.getUint16(at + 12) !== view.getUint16(peerAt + 12);
 
 /** Whether the address at `at` is internal to its peer. Networks with IPv6 or much IPv4 space have no private addresses. */
 export const isInternalAt = (

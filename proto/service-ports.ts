@@ -37,6 +37,8 @@ export const IPSEC_NAT_PORT = 4500;
 export const LINUX_VXLAN_PORT = 8472;
 
 export const DHCP_SERVER = 67;
+export const SNMP = 161;
+export const SIP = 5060;
 
 /** Common TCP services whose clients may have a lower port: databases, brokers, remote desktops, proxies and the web. */
 export const SERVICE_PORTS: ReadonlySet<number> = new Set([

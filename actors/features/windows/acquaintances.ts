@@ -91,16 +91,15 @@ export const areAcquainted = (
 /** Replaces the hash of a holder to mean any holder. */
 const TAKEN = mix(2 ** 21);
 
-/** Gives `place` to `holder` unless another one has used it within `keptS`. Returns whether `holder` has it. */
+/** Gives `place` to `holder` unless another one has used it within the hour. Returns whether `holder` has it. */
 export const claim = (
   table: Acquaintances,
   place: number,
   holder: number,
   second: number,
-  keptS = KEPT_S,
 ): boolean => {
-  const isTaken = areAcquainted(table, place, TAKEN, second, keptS);
-  if (isTaken && !areAcquainted(table, place, holder, second, keptS)) return false;
+  const isTaken = areAcquainted(table, place, TAKEN, second);
+  if (isTaken && !areAcquainted(table, place, holder, second)) return false;
   acquaint(table, place, TAKEN, second);
   acquaint(table, place, holder, second);
   return true;

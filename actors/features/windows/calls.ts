@@ -2,6 +2,7 @@
  * SIP sets up audio that may flow in one direction only: music on hold, announcements, or the copies for a recorder. It often comes
  * from another address than the signalling does.
  */
+import { SIP } from '#proto/service-ports.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';
 import { E } from './conversation.ts';
 import { unmarkFailure } from './host.ts';
@@ -11,7 +12,6 @@ import { mix } from './sketch.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
-const SIP = 5_060;
 const SIP_TLS = 5_061;
 /** Replaces the hash of a port to mean that a host takes calls. */
 const TAKES_CALLS = mix(2 ** 19 + 2);

@@ -4,6 +4,7 @@
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { isIcmp } from '#proto/ip.ts';
+import { SNMP } from '#proto/service-ports.ts';
 import { CALLED_WEIGHT } from './acquaintances.ts';
 import { type Connections, E, ENTRY_WORDS, LOW_HALF, STATE } from './conversation.ts';
 import { OVERTAKEN_S_MAX } from './overtaken.ts';
@@ -40,7 +41,6 @@ const isOver = (state: number | undefined): boolean =>
   state === STATE.reset ||
   state === STATE.left;
 
-const SNMP = 161;
 /** A response that rejects a login has this value in place of a login hash. */
 const REFUSED = 1;
 const TCP = 6;

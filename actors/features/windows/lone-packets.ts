@@ -13,7 +13,7 @@ import {
   USER_PORT_FROM,
 } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
-import { SERVICE_PORTS } from '#proto/service-ports.ts';
+import { IPSEC_NAT_PORT, SERVICE_PORTS } from '#proto/service-ports.ts';
 import { acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { areKnownPeers } from './failures.ts';
 import type { Facts } from './flow-facts.ts';
@@ -32,7 +32,6 @@ import type { Windows } from './windows.ts';
 const TCP = 6;
 const UDP = 17;
 const SCTP = 132;
-const IPSEC_NAT_PORT = 4_500;
 /** Most stacks add timestamps to this header, and Windows sends a byte in its keep-alives. */
 const BARE_HEADER_BYTES = 20;
 

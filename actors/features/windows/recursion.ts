@@ -3,10 +3,9 @@
  * resolvers has to ask for recursion, and other scans ask all of their targets for the same domain.
  */
 import { PACKET, QUESTION } from '#proto/flow-batch.ts';
-import { isOneHouse } from './acquaintances.ts';
 import type { Host } from './host.ts';
 import { pair } from './sketch.ts';
-import { isOwnAt } from './uplink.ts';
+import { leavesSite } from './uplink.ts';
 import type { Windows } from './windows.ts';
 
 const DNS = 53;
@@ -21,9 +20,7 @@ export const followRecursion = (
   host: Host,
 ): boolean => {
   if ((PACKET.get.question(view, row) & QUESTION.iterative) === 0) return false;
-  if (p.destinationPort !== DNS || isOneHouse(p, view)) return false;
-  if (!isOwnAt(uplinks, p.home, view, p.sourceAt)) return false;
-  if (isOwnAt(uplinks, p.home, view, p.destinationAt)) return false;
+  if (p.destinationPort !== DNS || !leavesSite(uplinks, p, view)) return false;
   const domain = pair(PACKET.get.domainHead(view, row), PACKET.get.domainTail(view, row));
   // This is the majority vote of Boyer and Moore. The lead is limited, so that an old majority soon gives way.
   if (host.domain.lead === 0) host.domain.hash = domain;

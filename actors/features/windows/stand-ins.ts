@@ -2,11 +2,11 @@
  * A router may answer SNMP from another of its addresses, so that a walk looks like a flood in each direction. Its requests and
  * responses alternate, whereas a flood does not wait and a spoofed broadcast gets many responses.
  */
+import { SNMP } from '#proto/service-ports.ts';
 import { ACQUAINTED_WEIGHT, acquaint, isOneHouse, spend } from './acquaintances.ts';
 import { mix, pair } from './sketch.ts';
 import type { Windows } from './windows.ts';
 
-const SNMP = 161;
 /** These replace the hash of a port to mean that a socket has sent a request, or has had a response from a stand-in. */
 const ASKED = mix(2 ** 21 + 2);
 const HEARD = mix(2 ** 21 + 3);

@@ -2,10 +2,10 @@
  * VPN and conferencing clients ask dozens of STUN servers around the world to find the nearest, and many firewalls block that. Their
  * list is short and scattered, whereas a scanner either sweeps a network or keeps trying new ones.
  */
-import { claim, isOneHouse } from './acquaintances.ts';
+import { claim } from './acquaintances.ts';
 import { networkHashOf } from './lone-packets.ts';
 import { mix, pair } from './sketch.ts';
-import { isOwnAt } from './uplink.ts';
+import { leavesSite } from './uplink.ts';
 import type { Windows } from './windows.ts';
 
 const STUN = 3_478;
@@ -18,9 +18,7 @@ export const followStun = (
   { counterparts, uplinks, segment: p }: Windows,
   view: DataView,
 ): boolean => {
-  if (p.destinationPort !== STUN || isOneHouse(p, view)) return false;
-  if (!isOwnAt(uplinks, p.home, view, p.sourceAt)) return false;
-  if (isOwnAt(uplinks, p.home, view, p.destinationAt)) return false;
+  if (p.destinationPort !== STUN || !leavesSite(uplinks, p, view)) return false;
   const list = pair(p.sourceHash, STUN);
   const network = mix(networkHashOf(p, view));
   for (let i = 0; i < PER_NETWORK_MAX; i += 1) {

@@ -24,7 +24,7 @@ export type Turn = {
   probed: boolean;
   /** The initiator reset it instead of completing the handshake, as SYN scans and some health checks do. */
   withdrawn: boolean;
-  /** It opens or fails an attempt that the initiator makes round after round (routines.ts), or as a resolver (recursion.ts). */
+  /** It opens or fails an attempt that the initiator makes round after round (routines.ts), as a resolver or as a STUN client. */
   isRoutine: boolean;
   /** The conversation has had no response so far. */
   unanswered: boolean;

@@ -7,6 +7,7 @@ import { type HomeNetworks, isNamedAt } from '#proto/home-networks.ts';
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { isTranslatedAt } from '#proto/nat64.ts';
 import { isLocalAt, isPrivateAt } from '#proto/private-networks.ts';
+import { isOneHouse } from './acquaintances.ts';
 import { countBits } from './answer-sizes.ts';
 import type { Segment } from './segment.ts';
 import { mix, pair } from './sketch.ts';
@@ -91,6 +92,12 @@ export const isOwnAt = (
   view: DataView,
   at: number,
 ): boolean => isLocalAt(home, view, at) || holds(ofPublic, prefixAt(view, at));
+
+/** Whether `p` goes from a host of the site to an external one. */
+export const leavesSite = (uplinks: Uplinks, p: Segment, view: DataView): boolean =>
+  !isOneHouse(p, view) &&
+  isOwnAt(uplinks, p.home, view, p.sourceAt) &&
+  !isOwnAt(uplinks, p.home, view, p.destinationAt);
 
 /** Notes a conversation between public addresses. Returns whether its responder's network is visited from everywhere. */
 const isVisited = (uplinks: Uplinks, view: DataView, from: number, to: number): boolean => {

@@ -5,7 +5,7 @@
 import { FLOW, flowHandshake } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, isV4At } from '#proto/ip.ts';
 import { addressAt, digitsAt } from '#proto/known-addresses.ts';
-import { isInternalAt } from '#proto/private-networks.ts';
+import { isInternalAt, mayBeTranslated } from '#proto/private-networks.ts';
 import { isAttempt } from '../habits/attempts.ts';
 import { type Home, isHome } from '../habits/home.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
@@ -45,10 +45,6 @@ const hashOf = (view: DataView, at: number, port: number): number =>
 
 const isAdded = (hashes: number[], hash: number, countMax: number): boolean =>
   hashes.length < countMax && !hashes.includes(hash) && hashes.push(hash) > 0;
-
-/** A translator puts the whole IPv4 Internet behind one /96. */
-const mayBeTranslated = (view: DataView, at: number): boolean =>
-  view.getUint32(at + 8) === 0 && view.getUint8(at + 12) !== 0;
 
 const isOfStranger = (home: Home, view: DataView, from: number, to: number): boolean =>
   !isV4At(view, from) &&

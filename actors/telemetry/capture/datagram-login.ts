@@ -2,11 +2,10 @@
  * Recognises logins over UDP: SIP registrations (RFC 3261, 22), Kerberos tickets (RFC 4120, 5.9) and IPMI sessions (IPMI 2.0, 13.20
  * to 13.24). As with web forms, only a hash of the attempt is kept, and 1 for a rejection.
  */
+import { SIP, SNMP } from '#proto/service-ports.ts';
 import { hashOfLetters, lettersAt } from './letters.ts';
 
 export const KERBEROS_PORT = 88;
-const SIP = 5060;
-const SNMP = 161;
 const BOARD = 623;
 export const isLoginPort = (port: number): boolean =>
   port === SIP || port === KERBEROS_PORT || port === SNMP || port === BOARD;
