@@ -131,6 +131,25 @@ export const isByTheClock = (times: readonly number[]): boolean => {
 
 type Asked = Talk['asked'][number];
 
+/** Two gaps are equal within this share, or within the time by which the duration of a request varies. */
+const STEP_SPREAD_MAX = 0.002;
+const STEP_SLACK_S = 0.1;
+const STEP_SHARE_MIN = 0.7;
+
+const gapsOf = (times: readonly number[]): number[] =>
+  times.slice(1).map((at, i) => at - times[i]!);
+
+const isSameGap = (gapS: number, otherS: number): boolean =>
+  Math.abs(otherS - gapS) <= Math.max(STEP_SLACK_S, STEP_SPREAD_MAX * gapS);
+
+/**
+ * Whether most gaps between two requests for one path occur twice. A monitor's paths share their gaps, while malware sleeps anew
+ * before each request. Unlike a period, this shows after two rounds, and also if timers overlap or restart.
+ */
+const areInStep = (gaps: readonly number[]): boolean =>
+  gaps.filter((gapS, i) => gaps.some((otherS, k) => k !== i && isSameGap(gapS, otherS))).length >=
+  STEP_SHARE_MIN * gaps.length;
+
 /** A monitor requests its paths in a fixed order, while malware picks them at random. */
 const ROUND_SHARE_MIN = 0.6;
 
@@ -161,11 +180,15 @@ const sameAnswersOf = ({ asked }: Talk, contact: Contact): SameAnswers | undefin
   if (usual > ANSWER_BYTES_MAX || same.length < SAME_SHARE_MIN * asked.length) return undefined;
   if (same.at(-1)!.atS - same[0]!.atS < ASKED_FOR_S) return undefined;
   // Paths that occur only once are ignored, because visit counters use a new path each time.
-  const paths = [...Map.groupBy(same, (one) => one.path).values()].filter(
-    (times) => times.length > 1,
-  );
-  const isWatched = paths.some((times) => isByTheClock(times.map(({ atS }) => atS)));
-  if (paths.length < PATHS_MIN || (isWatched && !isByLot(same))) return undefined;
+  const paths = [...Map.groupBy(same, (one) => one.path).values()]
+    .map((requests) => requests.map(({ atS }) => atS))
+    .filter((times) => times.length > 1);
+  const gaps = paths.map(gapsOf);
+  // If each path has a timer of its own, their order looks random.
+  const isEachTimed = gaps.every((own) => own.every((gapS) => isSameGap(gapS, own[0]!)));
+  if (paths.length < PATHS_MIN || isEachTimed) return undefined;
+  const isWatched = paths.some(isByTheClock) || areInStep(gaps.flat());
+  if (isWatched && !isByLot(same)) return undefined;
   return { answers: same.length, paths: paths.length };
 };
 

@@ -54,3 +54,27 @@ test.each([
 ])('whoever looks after a server by the clock is left alone: %s', (_, asked) => {
   expect(isAccused(asked)).toBe(false);
 });
+
+/** Each path has its own period, and begins `apartS` after the one before it. */
+const timers = (periodsS: readonly number[], apartS: number) =>
+  periodsS.flatMap((periodS, path) =>
+    Array.from({ length: 600 / periodS }, (_, i) => ({ atS: path * apartS + i * periodS, path })),
+  );
+
+test.each([
+  ['two new clocks after a pause', [0, 4, 270, 282].flatMap((fromS) => checks(fromS, 9))],
+  ['a round a minute', timers([60, 60, 60, 60], 0.1)],
+  ['eight paths', timers(Array(8).fill(30), 0.1)],
+  ['a period for each path', timers([15, 30, 30, 60], 6)],
+])('a monitor is left alone although each path shows few rounds: %s', (_, asked) => {
+  expect(isAccused(asked)).toBe(false);
+});
+
+test('who asks for pages in turn and sleeps anew before each waits for orders', () => {
+  let atS = 0;
+  const asked = Array.from({ length: 24 }, (_, i) => {
+    atS += 20 + 6 * Math.sin(i * i);
+    return { atS, path: i % 4 };
+  });
+  expect(isAccused(asked)).toBe(true);
+});
