@@ -215,8 +215,15 @@ const HELLOS: ReadonlySet<number> = new Set(
 const GREETINGS: ReadonlySet<number> = new Set(['HELO', 'EHLO'].map(wordOf));
 const BARE_GREETING = /^.{4} [^.[\s]+\s/;
 const GREETING_BYTES = 80;
-/** The first bytes of file-sharing protocols (BitTorrent, BEP 3; IPFS, multistream-select). */
-const SHARES: ReadonlySet<number> = new Set([0x13426974, 0x132f6d75]);
+/** The first bytes of file-sharing protocols (BitTorrent, BEP 3; IPFS, multistream-select; Gnutella 0.6, 2.1). */
+const SHARES: ReadonlySet<number> = new Set([0x13426974, 0x132f6d75, wordOf('GNUT')]);
+/** An eDonkey peer answers a hello with the protocol's byte, the length of the rest, and an opcode. More messages may follow. */
+const DONKEY = { protocol: 0xe3, helloAnswer: 0x4c, bytesMin: 38 } as const;
+const isDonkey = (view: DataView, at: number, end: number): boolean =>
+  view.getUint8(at) === DONKEY.protocol &&
+  end - at >= DONKEY.bytesMin &&
+  view.getUint8(at + 5) === DONKEY.helloAnswer &&
+  view.getUint32(at + 1, true) <= end - at - 5;
 /** An MQTT CONNECT packet has a length and then the protocol name (MQTT 3.1.1, 3.1). */
 const MQTT = 0x4d515454;
 const isMqtt = (view: DataView, at: number, end: number): boolean =>
@@ -283,7 +290,7 @@ const ofOther = (view: DataView, at: number, end: number, out: DataView, base: n
       return HANDS_IN.test(text) ? 0 : CLUE.commands;
     }
   }
-  if (SHARES.has(word)) {
+  if (SHARES.has(word) || isDonkey(view, at, end)) {
     out.setUint32(base + P.doubts, DOUBT.shares, true);
     return CLUE.hello;
   }
