@@ -6,6 +6,7 @@ import { DHCP_SERVER, WEB_PORTS } from '#proto/service-ports.ts';
 import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { E, STATE } from './conversation.ts';
 import { isMutualAttempt } from './counterparts.ts';
+import { noteFailedPort, restoreFailedPort } from './failed-ports.ts';
 import { type Host, markFailure, unmarkFailure } from './host.ts';
 import { find } from './host-table.ts';
 import { isCalledByName } from './named-places.ts';
@@ -125,12 +126,12 @@ const HOP_STEP_MAX = 3;
  * and a new trace is exempt only after the previous one has risen. A scanner whose packets all expire at its victim has no rising TTL.
  */
 const isHopProbe = (host: Host, ttl: number): boolean => {
-  const isNext = ttl > host.hopTtl && ttl <= host.hopTtl + HOP_STEP_MAX;
-  const isSame = ttl === host.hopTtl && host.hopProbes < PROBES_PER_HOP_MAX;
-  const isFirst = host.hopTtl === 0 || (ttl <= HOP_FIRST_MAX && host.hopTtl > HOP_FIRST_MAX);
+  const isNext = ttl > host.hop.ttl && ttl <= host.hop.ttl + HOP_STEP_MAX;
+  const isSame = ttl === host.hop.ttl && host.hop.probes < PROBES_PER_HOP_MAX;
+  const isFirst = host.hop.ttl === 0 || (ttl <= HOP_FIRST_MAX && host.hop.ttl > HOP_FIRST_MAX);
   if (ttl === 0 || ttl > HOPS_MAX || !(isNext || isSame || isFirst)) return false;
-  host.hopProbes = ttl === host.hopTtl ? host.hopProbes + 1 : 1;
-  host.hopTtl = ttl;
+  host.hop.probes = ttl === host.hop.ttl ? host.hop.probes + 1 : 1;
+  host.hop.ttl = ttl;
   return true;
 };
 
@@ -374,6 +375,7 @@ export const countFailure = (
   const { second, protocol } = windows.segment;
   if (turn.attempt && (isExcused(windows, view, host) || expectsNoAnswer(windows, view))) return;
   if (isMutualAttempt(windows, turn)) return;
+  if (turn.attempt) noteFailedPort(windows, view, host);
   if (turn.attempt || turn.refused) {
     if (isCut || turn.isRoutine || isServed(windows, turn, peerHash, port)) return;
     if (isCalledByName(windows, view, turn) || isToOwnClient(windows, turn, peerHash, port)) return;
@@ -391,5 +393,6 @@ export const countFailure = (
     goesOnUnheard(windows, view, turn)
   ) {
     unmarkFailure(host, peerHash, hashOfTried(protocol, port), protocol === TCP);
+    if (protocol === TCP) restoreFailedPort(host, port);
   }
 };

@@ -151,8 +151,7 @@ export type Host = Counted &
     /** How many refused logins are still excused as typos by the host's successful logins (logins.ts). */
     typosDue: number;
     /** The TTL of the newest traceroute probe, and the number of probes with that TTL. */
-    hopTtl: number;
-    hopProbes: number;
+    readonly hop: { ttl: number; probes: number };
     /** The host's unanswered packets, each of which may cause an ICMP error (reports.ts). */
     reportsDue: number;
     /** How many of its other packets may still cause an ICMP error (reports.ts). */
@@ -161,6 +160,8 @@ export type Host = Counted &
     readonly domain: { hash: number; lead: number };
     /** The number and size of its possible heartbeats, and the second of the newest (heartbeats.ts). */
     readonly beats: { count: number; bytes: number; second: number };
+    /** A port that it is trying again, and when it last failed there (failed-ports.ts). */
+    readonly failedPort: { port: number; second: number };
     /** Connections for FTP transfers that it may still open (ftp-transfers.ts). */
     transfersDue: number;
     readonly refusals: {
@@ -231,12 +232,12 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     checkerSecond: 0,
     missedSecond: 0,
     spareHandshakes: 0,
-    hopTtl: 0,
-    hopProbes: 0,
+    hop: { ttl: 0, probes: 0 },
     reportsDue: 0,
     reportsPossible: 0,
     domain: { hash: 0, lead: 0 },
     beats: { count: 0, bytes: 0, second: 0 },
+    failedPort: { port: 0, second: 0 },
     transfersDue: 0,
     refusals: { ring: new Uint32Array(REFUSED_KEPT), next: 0, second: 0, ends: 0 },
     repeats: newRepeats(),
@@ -282,9 +283,9 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetVisits(host);
   host.datagramLoginSecond = host.strangerSecond = host.firstRefusal = host.typosDue = 0;
   host.botSecond = host.fresh = host.freshUs = host.missedSecond = host.spareHandshakes = 0;
-  host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
+  host.authPort = host.hop.ttl = host.hop.probes = host.reportsDue = host.transfersDue = 0;
   host.reportsPossible = host.domain.hash = host.domain.lead = 0;
-  host.beats.count = host.beats.bytes = host.beats.second = 0;
+  host.beats.count = host.beats.bytes = host.beats.second = host.failedPort.second = 0;
   host.refusals.ring.fill(0);
   host.refusals.next = host.refusals.second = host.usualRepeats = host.usualSecond = 0;
   forgetRepeats(host.repeats);

@@ -111,6 +111,10 @@ export const unmark = (words: Uint32Array, items: Distinct, hash: number, from =
   words[place] = 0;
 };
 
+/** The second in which an item's slot was last hit; 0 = never. */
+export const lastHit = (words: Uint32Array, items: Distinct, hash: number, from: number): number =>
+  words[from + items.at + COUNTED_S + (hash & (items.slots - 1))]!;
+
 /** Slots that were hit within about a minute of the newest one. */
 export const hitLately = (words: Uint32Array, { head }: Distinct, from: number): number =>
   words[from + head + 1]!;
