@@ -1,11 +1,12 @@
 /**
- * Over TLS, the unanswered heartbeats of a WebSocket look like the pieces of a slow request. But they follow a response, and all those
- * of one program have the same size. Most attack tools send random headers or single bytes.
+ * Over TLS, the unanswered heartbeats of a WebSocket look like the pieces of a slow request. But they follow a response. Where
+ * that cannot be told from session tickets, their size decides: it is the same for all heartbeats of most programs, while
+ * most attack tools send random headers or single bytes.
  */
 import type { Connections } from './conversation.ts';
 import type { Host } from './host.ts';
 import type { Segment } from './segment.ts';
-import { mayBeUpgraded } from './stalls.ts';
+import { hasResponded, mayBeUpgraded } from './stalls.ts';
 
 /** A record of TLS 1.3 with a client's empty frame (RFC 6455, 5.2). */
 const FRAME_BYTES_MIN = 28;
@@ -19,10 +20,11 @@ const BY_CHANCE_MAX = 40;
 
 /**
  * Follows the segment `p`, which has counted as a slow request of `client`, and returns the correction of that count. A heartbeat is
- * taken back, and counts after all if a piece of another size follows.
+ * taken back, and without a certain response it counts after all if a piece of another size follows.
  */
 export const followHeartbeat = (table: Connections, p: Segment, client: Host): number => {
   const bytes = p.payloadBytes;
+  if (bytes >= FRAME_BYTES_MIN && hasResponded(table, table.turn.at)) return -1;
   if (!mayBeUpgraded(table, table.turn.at)) return 0;
   const isFirst = p.second - client.beats.second > KEPT_S;
   const excused = isFirst ? 0 : client.beats.count;

@@ -137,8 +137,34 @@ const showsHttp2 = ({ words, turn }: Connections, at: number, p: Segment): boole
 /** Another mark in `E.http2`: the TLS server had the last word before a pause, with a response or only with its session tickets. */
 const REPLIED = HTTP2 + 1;
 
+/** The server has sent more than session tickets, so it has responded to a whole request. */
+const RESPONDED = HTTP2 + 2;
+/** The client has sent its keys. The size of the server's next segment is added to this mark. */
+const KEYED = HTTP2 + 3;
+/** Tickets and the response that opens a WebSocket are shorter. Certificates, which come late if the hello is retried, are longer. */
+const REPLY_BYTES_MAX = 1_200;
+
+/** The session tickets of a connection have one size. So if two segments after the client's keys differ, one is a response. */
+const heedReplies = ({ words, turn }: Connections, at: number, p: Segment): void => {
+  const mark = words[at + E.http2]!;
+  if (turn.fromInitiator) {
+    const isKeys =
+      mark < HTTP2 && words[at + E.answered]! > 0 && words[at + E.speech] === SPEECH.secret;
+    if (isKeys && TLS_WEB_PORTS.has(p.destinationPort)) words[at + E.http2] = KEYED;
+  } else if (mark >= KEYED && p.speech === SPEECH.secret && p.payloadBytes <= REPLY_BYTES_MAX) {
+    if (words[at + E.speech] !== SPEECH.secret) return;
+    const sized = KEYED + p.payloadBytes;
+    words[at + E.http2] = mark === KEYED || mark === sized ? sized : RESPONDED;
+  }
+};
+
+/** Whether the TLS server has responded to a request, which it never does for a client that withholds the end of its headers. */
+export const hasResponded = ({ words }: Connections, at: number): boolean =>
+  words[at + E.http2] === RESPONDED;
+
 const followsReply = (table: Connections, at: number, p: Segment): boolean =>
   isWordAfterPause(table, p) &&
+  !hasResponded(table, at) &&
   table.words[at + E.answered]! > 0 &&
   table.words[at + E.speech] === SPEECH.secret &&
   TLS_WEB_PORTS.has(p.destinationPort);
@@ -152,6 +178,7 @@ const heedWords = (table: Connections, at: number, p: Segment): void => {
   const { words, turn } = table;
   const wait = waitOf(words, at);
   if (wait === WAIT.stalled || wait === WAIT.served || wait === WAIT.full) return;
+  heedReplies(table, at, p);
   if (wait !== WAIT.suspected && showsHttp2(table, at, p)) words[at + E.http2] = HTTP2;
   if (wait === WAIT.suspected) {
     turn.resumed =

@@ -7,13 +7,22 @@ import { talk } from '#test/lab/talk.ts';
 
 const RECORD = '\x17\x03\x03';
 
-test.each<[string, string, number, (connection: number) => number]>([
+test.each<[string, string, number | number[], (connection: number) => number]>([
   ['empty pings', 'rate_limit', 200, () => 28],
   ['heartbeats in JSON', 'rate_limit', 200, () => 43],
   ['equal pieces without any response', 'drop', 0, () => 28],
   ["Slowloris's headers after session tickets", 'drop', 574, () => 30],
   ['single bytes after session tickets', 'drop', 574, () => 23],
   ['mostly equal headers after session tickets', 'drop', 574, (n) => (n % 20 === 19 ? 32 : 33)],
+  [
+    'varied heartbeats after tickets and a response',
+    'rate_limit',
+    [287, 287, 200],
+    (n) => 43 + (n % 9),
+  ],
+  ['heartbeats of 30 bytes after tickets and a response', 'rate_limit', [574, 200], () => 30],
+  ['varied headers after two separate tickets', 'drop', [287, 287], (n) => 43 + (n % 9)],
+  ['single bytes after tickets and a response', 'drop', [574, 200], () => 23],
 ])('150 TLS connections with %s get a %s', async (_, action, replyBytes, bytesOf) => {
   const incidents = await incidentsOf((scene) => {
     const ends = { client: scene.outside(), server: scene.inside(5), port: 443, tripUs: 9_000 };
@@ -23,7 +32,7 @@ test.each<[string, string, number, (connection: number) => number]>([
       line.say('client', 517, '\x16\x03\x01');
       line.say('server', 4_000, '\x16\x03\x03');
       line.say('client', 500, RECORD);
-      line.say('server', replyBytes, RECORD);
+      for (const bytes of [replyBytes].flat()) line.say('server', bytes, RECORD);
       for (let beat = 0; beat < 6; beat += 1) {
         line.wait(15e6);
         line.say('client', bytesOf(n), RECORD);
