@@ -19,7 +19,7 @@ import {
 const { get, set, address, size, offset } = WINDOW;
 
 /** With fewer hosts, a flood that matters reaches the limits of each. */
-const HOSTS_MIN = 16;
+export const HOSTS_MIN = 16;
 /** Monitors and the background noise of the Internet send a host less than this within a window. */
 const UNASKED_MIN = 20;
 /** A busy server always gets some late and lost packets, among far more ordinary ones. */

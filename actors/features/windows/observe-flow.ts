@@ -28,8 +28,11 @@ import { weighLonePackets } from './lone-packets.ts';
 import { isGroup } from './observe.ts';
 import { silenceWeight, watchLoggedBorder } from './one-way.ts';
 import { countPartial, creditSender, presumedReflection } from './partial-flows.ts';
-import { pingsIn } from './pings.ts';
-import { countPresumedRequests, presumedRequestsOf } from './presumed-requests.ts';
+import { countEarlierPings, hasEarlierPings, pingsIn } from './pings.ts';
+import {
+  countPresumedRequests,
+  presumedRequestsOf,
+} from './presumed-requests.ts';
 import { expectReports, unexpectedOf } from './reports.ts';
 import { followRoutine } from './routines.ts';
 import { isSought, noteSearch } from './searches.ts';
@@ -253,9 +256,12 @@ export const observeFlow = (
   // A multicast stream is not a flood, but an excess of multicast ICMP is.
   if (group && !isIcmp(p.protocol)) return;
   creditSender(windows, columns, row);
-  const target = hostOf(windows, 'destination', columns, isHeavy);
+  const isPinged =
+    beginner !== undefined && hasEarlierPings(p, columns, beginner, facts, verdict.unasked);
+  const target = hostOf(windows, 'destination', columns, isHeavy || isPinged);
   if (target === undefined) return;
   countPartial(windows, columns, row, target);
+  if (isPinged) countEarlierPings(windows, target, facts);
   count(windows, target, facts, verdict);
   if (beginner !== undefined) countBot(windows, columns, beginner, target, turn);
   const unasked = facts.isOneWay && verdict.reflected > 0 ? facts.perSecond : verdict.unasked;
