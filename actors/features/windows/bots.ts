@@ -47,23 +47,31 @@ const USUAL_OVER_S = 300;
 const START_S = 30;
 const SURGE_FACTOR = 3;
 
-const countRepeat = (server: Host, second: number, firstSecond: number): void => {
+/** Adds repeated requests to the server's baseline, and returns whether that is old enough to compare them with. */
+const learnRepeats = (
+  server: Host,
+  second: number,
+  firstSecond: number,
+  count: number,
+): boolean => {
   if (second > server.usualSecond) {
     server.usualRepeats *= Math.exp((server.usualSecond - second) / USUAL_OVER_S);
     server.usualSecond = second;
   }
   const isStart = second - firstSecond < START_S;
-  server.usualRepeats += 1 / (isStart ? START_S : USUAL_OVER_S);
-  if (!isStart) plus(server, C.botRepeats);
+  server.usualRepeats += count / (isStart ? START_S : USUAL_OVER_S);
+  return !isStart;
 };
 
 /** Some servers are polled all day, so `count` repeated requests in `spanS` matter only if that is far more than usual. */
 export const isSurge = (server: Host, count: number, spanS: number): boolean =>
   count >= SURGE_FACTOR * server.usualRepeats * spanS;
 
+type Known = { readonly segment: Segment; readonly firstSecond: number };
+
 /** Adds a request or a completed handshake to the window of its server, if its client is a bot. */
 export const countBot = (
-  { segment, firstSecond }: { readonly segment: Segment; readonly firstSecond: number },
+  { segment, firstSecond }: Known,
   view: DataView,
   client: Host,
   server: Host,
@@ -75,7 +83,7 @@ export const countBot = (
   if (second > client.botSecond) judge(client, second);
   // Internal programs repeat their requests all day.
   if (asks && client.isRepeater && !isInternalAt(home, view, sourceAt, destinationAt)) {
-    countRepeat(server, second, firstSecond);
+    if (learnRepeats(server, second, firstSecond, 1)) plus(server, C.botRepeats);
   }
   if (asks && client.botPagesLeft > 0) {
     client.botPagesLeft -= 1;
@@ -84,5 +92,29 @@ export const countBot = (
   if (turn.completed && client.botConnectionsLeft > 0) {
     client.botConnectionsLeft -= 1;
     plus(server, C.botConnections);
+  }
+};
+
+/** The lead is bounded, so that it follows a change within a second or two of a flood. */
+const BOT_LEAD_MAX = 100;
+
+/**
+ * Adds the presumed requests of a web flow to the window of its server, if its client is a bot. Short TLS flows add nothing to the
+ * server's requests, so the rule cannot tell whether bots send most of them. That is checked here.
+ */
+export const countBotFlow = (
+  { segment, firstSecond }: Known,
+  view: DataView,
+  client: Host | undefined,
+  server: Host,
+  requests: number,
+): void => {
+  const { home, second, sourceAt, destinationAt } = segment;
+  if (client !== undefined && second > client.botSecond) judge(client, second);
+  const isBot = client?.isRepeater === true && !isInternalAt(home, view, sourceAt, destinationAt);
+  const lead = server.repeats.botLead + (isBot ? requests : -requests);
+  server.repeats.botLead = Math.max(-BOT_LEAD_MAX, Math.min(BOT_LEAD_MAX, lead));
+  if (isBot && learnRepeats(server, second, firstSecond, requests) && lead > 0) {
+    plus(server, C.botRepeats, requests);
   }
 };

@@ -10,7 +10,7 @@ import type { Host } from './host.ts';
 import { heedIntrusion } from './intrusions.ts';
 import { countTurn } from './observe.ts';
 import { advanceToTold, countPeer, hostOf } from './observe-flow.ts';
-import { noteLoggedRepeat } from './repeats.ts';
+import { noteLoggedRepeat, noteToldSizes } from './repeats.ts';
 import { noteClient, noteUnanswered } from './shared-address.ts';
 import { noteTold } from './told-services.ts';
 import { clearTurn, isWeb, type Turn } from './turn.ts';
@@ -79,6 +79,7 @@ export const observeExchange = (windows: Windows, columns: DataView, row: number
     noteClient(client, p, connections.turn, columns);
     noteAnswerSize(client, connections.turn, p.second);
     noteLoggedRepeat(client.repeats, p, connections.turn, FLOW.get.domainHead(columns, row));
+    noteToldSizes(client.repeats, p, FLOW.get.nameBytes(columns, row), connections.turn.readBytes);
     if (isWeb(connections.turn) && connections.turn.readBytes === 0)
       noteUnanswered(client, p.second);
     count(windows, client, columns, p.destinationAt, p.destinationHash);

@@ -30,6 +30,7 @@ import { silenceWeight, watchLoggedBorder } from './one-way.ts';
 import { countPartial, creditSender, presumedReflection } from './partial-flows.ts';
 import { countEarlierPings, hasEarlierPings, pingsIn } from './pings.ts';
 import {
+  countPresumedRepeats,
   countPresumedRequests,
   presumedRequestsOf,
 } from './presumed-requests.ts';
@@ -262,6 +263,7 @@ export const observeFlow = (
   if (target === undefined) return;
   countPartial(windows, columns, row, target);
   if (isPinged) countEarlierPings(windows, target, facts);
+  countPresumedRepeats(windows, columns, beginner, target, facts, requests);
   count(windows, target, facts, verdict);
   if (beginner !== undefined) countBot(windows, columns, beginner, target, turn);
   const unasked = facts.isOneWay && verdict.reflected > 0 ? facts.perSecond : verdict.unasked;

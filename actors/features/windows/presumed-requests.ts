@@ -4,9 +4,11 @@
  */
 import { F, FEATURE_COUNT } from '#proto/flow-batch.ts';
 import { TLS_WEB_PORTS } from '#proto/service-ports.ts';
+import { countBotFlow } from './bots.ts';
 import { C, countAt, FINE_BUCKETS, plus } from './counters.ts';
 import type { Facts } from './flow-facts.ts';
 import type { Host } from './host.ts';
+import { noteToldSizes } from './repeats.ts';
 import { isTold } from './told-services.ts';
 import { isWeb, type Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
@@ -20,6 +22,9 @@ const PACKETS_PER_REQUEST = 2;
 const MESSAGE_BYTES_MIN = 40;
 const REQUEST_BYTES_MAX = SEGMENT_BYTES;
 
+const hasUntoldRequests = (windows: Windows, turn: Turn, facts: Facts): boolean =>
+  facts.isExported && facts.talked && facts.isConnection && isWeb(turn) && !isTold(windows);
+
 /** A lower bound on the web requests in the current flow, which is row `row` of `vectors`. */
 export const presumedRequestsOf = (
   windows: Windows,
@@ -28,8 +33,7 @@ export const presumedRequestsOf = (
   vectors: Float32Array,
   row: number,
 ): number => {
-  if (!facts.isExported || !facts.talked || !facts.isConnection || !isWeb(turn)) return 0;
-  if (isTold(windows)) return 0;
+  if (!hasUntoldRequests(windows, turn, facts)) return 0;
   const { initiatorBytes, answerBytes } = turn;
   const at = row * FEATURE_COUNT;
   const asking = vectors[at + F.tot_fwd_pkts]! - OWN_PACKETS - answerBytes / SEGMENT_BYTES;
@@ -53,4 +57,27 @@ export const countPresumedRequests = (
     countAt(host, moment.second - back, moment.timeUs - back * 1e6);
     plus(host, C.requests, requests / spanS);
   }
+};
+
+/** A connection that lasts longer may be one of many that end at once, as when their server stops. */
+const REPEATED_S_MAX = 2;
+
+/** A bot that reconnects for its requests leaves flows of one size. */
+export const countPresumedRepeats = (
+  windows: Windows,
+  view: DataView,
+  client: Host | undefined,
+  server: Host,
+  facts: Facts,
+  requests: number,
+): void => {
+  const { turn } = windows.connections;
+  if (!hasUntoldRequests(windows, turn, facts)) return;
+  const isBrief = turn.completed && facts.seconds <= REPEATED_S_MAX;
+  const suspect = isBrief ? client : undefined;
+  // A flow with several requests counts only twice, so that it takes several equal flows to make a bot.
+  for (let k = requests >= 2 ? 2 : 1; k > 0 && suspect !== undefined; k -= 1) {
+    noteToldSizes(suspect.repeats, windows.segment, turn.initiatorBytes, turn.answerBytes);
+  }
+  countBotFlow(windows, view, suspect, server, Math.max(1, requests));
 };

@@ -3,6 +3,7 @@
  * these often have one size. So sizes are enough to count a bot at its server, and not to accuse the client itself.
  */
 import { REPEATS_MAX, REPEATS_UNIT, UNSEEN_REDIRECT } from '#proto/flow-batch.ts';
+import { TLS_WEB_PORTS } from '#proto/service-ports.ts';
 import type { Segment } from './segment.ts';
 import { isWeb, type Turn } from './turn.ts';
 
@@ -19,6 +20,10 @@ type Run = {
 export type Repeats = {
   readonly requests: Run;
   readonly connections: Run;
+  /** A run of the sizes that flow records and logs show. It only makes its client a bot, and never counts towards a drop. */
+  readonly told: Run;
+  /** At a server, how many more of the newest requests in flow records came from bots than from other clients. */
+  botLead: number;
   /** The hash of what the newest request fetched, and how many more requests fetched the same as the one before than did not. */
   readonly fetches: { newest: number; length: number };
   second: number;
@@ -27,13 +32,15 @@ export type Repeats = {
 export const newRepeats = (): Repeats => ({
   requests: { asked: 0, answerBytes: 0, length: 0, hasHandshake: false },
   connections: { asked: 0, answerBytes: 0, length: 0, hasHandshake: false },
+  told: { asked: 0, answerBytes: 0, length: 0, hasHandshake: false },
+  botLead: 0,
   fetches: { newest: 0, length: 0 },
   second: 0,
 });
 
 export const forgetRepeats = (repeats: Repeats): void => {
   repeats.requests.length = repeats.connections.length = repeats.second = 0;
-  repeats.fetches.newest = repeats.fetches.length = 0;
+  repeats.fetches.newest = repeats.fetches.length = repeats.told.length = repeats.botLead = 0;
 };
 
 /** The share of a run that is left after a second. A run thus covers about ten seconds, and a monitor's checks never add up. */
@@ -45,10 +52,14 @@ const shorten = (run: { length: number }, seconds: number): void => {
   run.length = Math.max(0, Math.min(kept, run.length - seconds));
 };
 
+/** Flows and logs show less of a request, so their run ages faster. Clients that poll twice a second do not build one up. */
+const TOLD_AGING = 2;
+
 const age = (repeats: Repeats, second: number): void => {
   if (second <= repeats.second) return;
   shorten(repeats.requests, second - repeats.second);
   shorten(repeats.connections, second - repeats.second);
+  shorten(repeats.told, TOLD_AGING * (second - repeats.second));
   shorten(repeats.fetches, second - repeats.second);
   repeats.second = second;
 };
@@ -134,6 +145,20 @@ export const noteLoggedRepeat = (repeats: Repeats, p: Segment, turn: Turn, hash:
   noteFetch(repeats, hash);
 };
 
+/** Follows a flow by its bytes in each direction, or a logged request by the sizes of its URL and its response. */
+export const noteToldSizes = (
+  repeats: Repeats,
+  p: Segment,
+  asked: number,
+  answerBytes: number,
+): void => {
+  const { told } = repeats;
+  age(repeats, p.second);
+  const slackBytes = TLS_WEB_PORTS.has(p.destinationPort) ? SIGNATURE_SLACK_BYTES : 0;
+  if (asked === 0) told.length = Math.max(0, told.length - OTHER_WEIGHT);
+  else extend(told, asked, answerBytes, false, slackBytes);
+};
+
 /** A run of this length takes 100 answered requests a second. */
 const FLOOD_LENGTH = 1_000;
 
@@ -151,7 +176,8 @@ const HABIT_LENGTH = 6;
 
 export const isRepeating = (repeats: Repeats, second: number): boolean => {
   age(repeats, second);
-  return Math.max(repeats.requests.length, repeats.connections.length) >= HABIT_LENGTH;
+  const { requests, connections, told } = repeats;
+  return Math.max(requests.length, connections.length, told.length) >= HABIT_LENGTH;
 };
 
 const BLOCK_BYTES_MIN = 4_096;

@@ -31,6 +31,8 @@ export type Exchange = {
   readonly bits: number;
   readonly requestHash: number;
   readonly targetHash: number;
+  /** The length of the URL that `targetHash` stands for. */
+  readonly targetBytes?: number;
   readonly loginHash: number;
   readonly answerBytes: number;
 };

@@ -162,6 +162,7 @@ const putExchange = (view: DataView, row: number, exchange: Exchange): void => {
   set.exchange(view, row, exchange.bits);
   set.nameHash(view, row, exchange.requestHash);
   set.domainHead(view, row, exchange.targetHash);
+  set.nameBytes(view, row, exchange.targetBytes ?? 0);
   set.loginHash(view, row, exchange.loginHash);
   set.payloadBytes(view, row, exchange.answerBytes);
 };

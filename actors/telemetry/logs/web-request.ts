@@ -102,6 +102,7 @@ export const webRequestOf = (parties: Parties, told: WebRequest): Told => {
     bits: withIntrusionCode(bitsOf(request, answer, login), request.intrusion),
     requestHash: request.nameHash,
     targetHash: isPlain ? hashOfLetters(target) : 0,
+    targetBytes: isPlain ? target.length : 0,
     loginHash: login,
     answerBytes: numberOf(told.answerBytes) || 0,
   });
