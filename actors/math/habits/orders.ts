@@ -184,8 +184,10 @@ const sameAnswersOf = ({ asked }: Talk, contact: Contact): SameAnswers | undefin
     .map((requests) => requests.map(({ atS }) => atS))
     .filter((times) => times.length > 1);
   const gaps = paths.map(gapsOf);
-  // If each path has a timer of its own, their order looks random.
-  const isEachTimed = gaps.every((own) => own.every((gapS) => isSameGap(gapS, own[0]!)));
+  // If each path has a timer of its own, their order looks random. A single gap shows no timer.
+  const isEachTimed =
+    gaps.some((own) => own.length > 1) &&
+    gaps.every((own) => own.every((gapS) => isSameGap(gapS, own[0]!)));
   if (paths.length < PATHS_MIN || isEachTimed) return undefined;
   const isWatched = paths.some(isByTheClock) || areInStep(gaps.flat());
   if (isWatched && !isByLot(same)) return undefined;

@@ -70,11 +70,14 @@ test.each([
   expect(isAccused(asked)).toBe(false);
 });
 
-test('who asks for pages in turn and sleeps anew before each waits for orders', () => {
-  let atS = 0;
-  const asked = Array.from({ length: 24 }, (_, i) => {
-    atS += 20 + 6 * Math.sin(i * i);
-    return { atS, path: i % 4 };
-  });
-  expect(isAccused(asked)).toBe(true);
-});
+test.each([4, 12])(
+  'who asks for %i pages in turn and sleeps anew before each waits for orders',
+  (pages) => {
+    let atS = 0;
+    const asked = Array.from({ length: 24 }, (_, i) => {
+      atS += 20 + 6 * Math.sin(i * i);
+      return { atS, path: i % pages };
+    });
+    expect(isAccused(asked)).toBe(true);
+  },
+);
