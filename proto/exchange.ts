@@ -1,8 +1,8 @@
 /**
  * A request and its response, which a log records separately from their connection: a web request or a login. It is a row of FLOW
  * with the mark `excerpt`. Its `nameHash` is the hash of the request, and its `payloadBytes` are those of the response. Its
- * `domainHead` is a hash of the URL if the request consists of nothing else, and its `nameBytes` are the URL's length. Otherwise
- * both are 0.
+ * `domainHead` is a hash of the URL if the request consists of nothing else, and otherwise 0. Its `nameBytes` are the length of
+ * such a URL if the response has content, and otherwise 0.
  */
 import { FLOW, recordsOf } from './flow-batch.ts';
 

@@ -31,7 +31,7 @@ export type Exchange = {
   readonly bits: number;
   readonly requestHash: number;
   readonly targetHash: number;
-  /** The length of the URL that `targetHash` stands for. */
+  /** The length of the URL that `targetHash` stands for, if its response has content. */
   readonly targetBytes?: number;
   readonly loginHash: number;
   readonly answerBytes: number;

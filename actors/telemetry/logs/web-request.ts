@@ -86,6 +86,9 @@ const bitsOf = (request: Words, answer: Words, login: number): number => {
   );
 };
 
+/** Tracking pixels and acknowledgements are shorter. Like error pages and redirects, they have one size whatever the URL. */
+const CONTENT_BYTES_MIN = 512;
+
 /** Returns `other` if the logging program did not see the request, or if the method is not a known HTTP method. */
 export const webRequestOf = (parties: Parties, told: WebRequest): Told => {
   const { method, target, status } = told;
@@ -98,12 +101,14 @@ export const webRequestOf = (parties: Parties, told: WebRequest): Told => {
   const login = isKnownLogin(request.clientHash) ? request.clientHash : 0;
   // A repeated URL means nothing for requests that have bodies, or that come from the many clients of a proxy.
   const isPlain = method === 'GET' && (request.marks & PACKET_MARK.passedOn) === 0;
+  const answerBytes = numberOf(told.answerBytes) || 0;
+  const hasContent = code === 200 && answerBytes >= CONTENT_BYTES_MIN;
   return exchangeOf(parties, {
     bits: withIntrusionCode(bitsOf(request, answer, login), request.intrusion),
     requestHash: request.nameHash,
     targetHash: isPlain ? hashOfLetters(target) : 0,
-    targetBytes: isPlain ? target.length : 0,
+    targetBytes: isPlain && hasContent ? target.length : 0,
     loginHash: login,
-    answerBytes: numberOf(told.answerBytes) || 0,
+    answerBytes,
   });
 };

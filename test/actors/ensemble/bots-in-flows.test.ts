@@ -7,7 +7,7 @@ import { talk } from '#test/lab/talk.ts';
 
 const BOTS = {
   ...{ clients: 30, perSecond: 10, fromS: 60, visits: 3, port: 443, perConnection: 1 },
-  ...{ isInternal: false, areAnswersVaried: false, areUrlsVaried: false },
+  ...{ isInternal: false, areAnswersVaried: false, areUrlsVaried: false, status: 200, bytes: 900 },
 };
 const UNTIL_S = 75;
 
@@ -26,8 +26,8 @@ const crowd = (changes: Partial<typeof BOTS>) => (scene: Scene) => {
         line.wait(Math.max(0, beganUs + (s + i / perSecond) * 1e6 - line.nowUs()));
         const query = rng.between(1e5, 9e5) + 'a'.repeat(how.areUrlsVaried ? rng.between(0, 9) : 0);
         line.say('client', 300 + query.length, shown(`GET /api?q=${query} HTTP/1.1\r\n`));
-        const bytes = how.areAnswersVaried ? rng.between(800, 1_000) : 900;
-        line.say('server', bytes, shown('HTTP/1.1 200 OK'));
+        const bytes = how.areAnswersVaried ? rng.between(800, 1_000) : how.bytes;
+        line.say('server', bytes, shown(`HTTP/1.1 ${how.status} -`));
       }
       line.close('client');
     }
@@ -53,6 +53,9 @@ describe.each(['router', 'zeek'] as const)('%s', (by) => {
     ['internal programs', { isInternal: true }],
     ['pollers among more visitors', { clients: 14, visits: 180 }],
     ['events for a tracking pixel', { ...KEPT_ALIVE, areUrlsVaried: true }],
+    ['pixels with identifiers of one length', { ...KEPT_ALIVE, bytes: 243 }],
+    ['equal error pages in an outage', { ...KEPT_ALIVE, status: 503 }],
+    ['redirects of short links', { ...KEPT_ALIVE, status: 301 }],
     ['map tiles', { ...KEPT_ALIVE, areAnswersVaried: true }],
   ])('%s are no flood', async (_, changes) => {
     expect(await incidentsOf(crowd(changes), by)).toEqual([]);
