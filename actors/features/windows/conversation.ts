@@ -87,6 +87,7 @@ export const E = {
   http2: 11,
   /** ICMP reuses the word: 1 if the first message was an echo reply. */
   beganWithReply: 11,
+  /** When the conversation began or, for TLS to the web, when the client sent its keys (stalls.ts). */
   firstSecond: 12,
   /** The total weight of the unanswered datagrams (datagrams.ts). It is a fraction, so it is accessed through `weights`. */
   unheard: 13,

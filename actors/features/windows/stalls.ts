@@ -150,11 +150,16 @@ const heedReplies = ({ words, turn }: Connections, at: number, p: Segment): void
   if (turn.fromInitiator) {
     const isKeys =
       mark < HTTP2 && words[at + E.answered]! > 0 && words[at + E.speech] === SPEECH.secret;
-    if (isKeys && TLS_WEB_PORTS.has(p.destinationPort)) words[at + E.http2] = KEYED;
+    if (!isKeys || !TLS_WEB_PORTS.has(p.destinationPort)) return;
+    words[at + E.http2] = KEYED;
+    // The connection's age counts from here, or the tickets after a slow handshake would pass for a late response.
+    words[at + E.firstSecond] = p.second;
   } else if (mark >= KEYED && p.speech === SPEECH.secret && p.payloadBytes <= REPLY_BYTES_MAX) {
     if (words[at + E.speech] !== SPEECH.secret) return;
     const sized = KEYED + p.payloadBytes;
-    words[at + E.http2] = mark === KEYED || mark === sized ? sized : RESPONDED;
+    if (mark === KEYED) words[at + E.http2] = sized;
+    // The end of a TLS 1.2 handshake and the settings of HTTP/2 are shorter than a response.
+    else if (mark !== sized && p.payloadBytes > WORD_BYTES_MAX) words[at + E.http2] = RESPONDED;
   }
 };
 
@@ -173,6 +178,12 @@ const followsReply = (table: Connections, at: number, p: Segment): boolean =>
 export const mayBeUpgraded = ({ words }: Connections, at: number): boolean =>
   words[at + E.http2] === REPLIED;
 
+/** What a web server sends before the client's keys is its handshake, however late it comes. */
+const isLateResponse = ({ words }: Connections, at: number, p: Segment): boolean =>
+  p.speech === SPEECH.secret &&
+  p.second - words[at + E.firstSecond]! >= SILENCE_MIN_S &&
+  (words[at + E.http2]! >= HTTP2 || !TLS_WEB_PORTS.has(p.sourcePort));
+
 /** Updates the wait state for payload that does not begin a stall. The rest of an error page changes nothing. */
 const heedWords = (table: Connections, at: number, p: Segment): void => {
   const { words, turn } = table;
@@ -189,9 +200,7 @@ const heedWords = (table: Connections, at: number, p: Segment): void => {
     if (wait === WAIT.added && !isCancel(p)) return;
     setWait(words, at, isDrip(table, at, p) ? WAIT.added : WAIT.none);
   } else if (p.speech === SPEECH.webError) setWait(words, at, WAIT.refused);
-  else if (p.speech === SPEECH.secret && p.second - words[at + E.firstSecond]! >= SILENCE_MIN_S) {
-    setWait(words, at, WAIT.served);
-  }
+  else if (isLateResponse(table, at, p)) setWait(words, at, WAIT.served);
 };
 
 /** Whether an unanswered request continues after a pause. Metric and log collectors never answer, so they are left out. */

@@ -22,6 +22,12 @@ test.each<[string, string, number | number[], (connection: number) => number]>([
   ],
   ['heartbeats of 30 bytes after tickets and a response', 'rate_limit', [574, 200], () => 30],
   ['varied headers after two separate tickets', 'drop', [287, 287], (n) => 43 + (n % 9)],
+  [
+    'varied headers after a handshake that ends in pieces',
+    'drop',
+    [200, 6, 45],
+    (n) => 43 + (n % 9),
+  ],
   ['single bytes after tickets and a response', 'drop', [574, 200], () => 23],
 ])('150 TLS connections with %s get a %s', async (_, action, replyBytes, bytesOf) => {
   const incidents = await incidentsOf((scene) => {
@@ -40,6 +46,32 @@ test.each<[string, string, number | number[], (connection: number) => number]>([
     }
   });
   expect(incidents.map((incident) => incident.action)).toEqual([action]);
+});
+
+test.each([
+  ['slow headers after a late server hello', 4, 0, 0, ['dos']],
+  ['slow headers after late keys', 0, 4, 0, ['dos']],
+  ['heartbeats after a late hello and a late response', 4, 0, 4, []],
+])('%s', async (_, helloS, keysS, replyS, threats) => {
+  const found = await threatsOf((scene) => {
+    const ends = { client: scene.outside(), server: scene.inside(5), port: 443, tripUs: 9_000 };
+    for (let n = 0; n < 150; n += 1) {
+      const line = talk(scene, { ...ends, atUs: scene.beganUs + n * 1e5 });
+      line.open();
+      line.say('client', 517, '\x16\x03\x01');
+      line.wait(helloS * 1e6);
+      line.say('server', 4_000, '\x16\x03\x03');
+      line.wait(keysS * 1e6);
+      line.say('client', 500, RECORD);
+      line.wait(replyS * 1e6);
+      line.say('server', 574, RECORD);
+      for (let piece = 0; piece < 4; piece += 1) {
+        line.wait(15e6);
+        line.say('client', 30, RECORD);
+      }
+    }
+  });
+  expect(found).toEqual(threats);
 });
 
 const { fin, ack, syn } = TCP_FLAG;
