@@ -106,6 +106,18 @@ const vainShare: WindowStatistic = (view, row) =>
 
 const OPEN_SHARE_MANY = 0.8;
 const TRIES_MANY = 8;
+/** At a port that its client makes use of, only one failure in four is counted (failures.ts). */
+const PEERS_PER_FAILURE_MAX = 4;
+/** Browsers behind a filter and most P2P clients find fewer silent peers for each that answers. */
+const SILENT_PER_OPEN_MIN = 6;
+
+/** The targets of the half-open connections. If nearly all peers are silent, this includes those whose failures were excused. */
+const triedTargets: WindowStatistic = (view, row) => {
+  const failed = get.failedPairs(view, row);
+  const open = get.synAck(view, row);
+  const silent = Math.min(PEERS_PER_FAILURE_MAX * failed, get.distinctPeers(view, row) - open);
+  return silent >= SILENT_PER_OPEN_MIN * open ? Math.max(failed, silent) : failed;
+};
 
 /**
  * Hosts probed without success, per port. A monitor of many servers finds most of them open, or keeps retrying the closed ones. A
@@ -113,7 +125,7 @@ const TRIES_MANY = 8;
  */
 const soughtPeersPerPort: WindowStatistic = (view, row) => {
   const open = get.synAck(view, row) / atLeastOne(get.synOnly(view, row));
-  const tries = halfOpen(view, row) / atLeastOne(get.failedPairs(view, row));
+  const tries = halfOpen(view, row) / atLeastOne(triedTargets(view, row));
   if (open > OPEN_SHARE_MANY || tries > TRIES_MANY) return 0;
   const failed = get.failedTcpPairs(view, row) / atLeastOne(get.failedTcpPorts(view, row));
   return open > 0.5 ? failed / 2 : failed;
