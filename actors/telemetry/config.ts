@@ -215,7 +215,7 @@ const dns = z
     flowsMax: log.flowsMax,
   })
   .describe(
-    'The query log of dnsmasq, Unbound, BIND or CoreDNS, as its own file or within syslog, while it grows and is rotated',
+    'The query log of dnsmasq, Unbound, BIND, CoreDNS or PowerDNS Recursor, as its own file or within syslog or the log of a container, while it grows and is rotated',
   );
 
 const kafka = z

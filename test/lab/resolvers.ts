@@ -59,6 +59,9 @@ const unbound = ({ at, client, name, type }: Lookup): string =>
 const unboundReply = (one: Lookup): string =>
   `${unbound(one)} ${one.isLost ? 'NXDOMAIN' : 'NOERROR'} 0.000782 0 60`;
 
+const remoteOf = ({ client, port }: Pick<Lookup, 'client' | 'port'>): string =>
+  `${client.includes(':') ? `[${client}]` : client}:${port}`;
+
 export const RESOLVER_LOGS = {
   dnsmasq: (one) => dnsmasq(one).map((words) => `${syslogTime(one.at)} dnsmasq[98]: ${words}`),
   'dnsmasq with extra, in syslog': (one, number) => [
@@ -74,9 +77,16 @@ export const RESOLVER_LOGS = {
   BIND: ({ at, client, port, name, type }) => [
     `${at.toISOString()} client @0x7f520b0cf098 ${client}#${port} (${name}): query: ${name} IN ${type} +E(0)K (${resolverOf(client)})`,
   ],
-  'CoreDNS in a pod': ({ at, client, port, name, type, isLost }, number) => [
-    `${at.toISOString()} stdout F [INFO] ${client.includes(':') ? `[${client}]` : client}:${port} - ${number % 65_536} ` +
+  'CoreDNS in a pod': ({ at, name, type, isLost, ...from }, number) => [
+    `${at.toISOString()} stdout F [INFO] ${remoteOf(from)} - ${number % 65_536} ` +
       `"${type} IN ${name}. udp 56 false 1232" ${isLost ? 'NXDOMAIN' : 'NOERROR'} qr,rd,ra 64 0.000736649s`,
+  ],
+  'PowerDNS Recursor in the syslog format of RFC 5424': ({ at, name, type, isLost, ...from }) => [
+    `<30>1 ${at.toISOString()} gw pdns_recursor 98 - - msg="Answer" ts="${at.getTime() / 1e3}" proto="udp" ` +
+      `qname="${name}" qtype="${type}" rcode="${isLost ? 3 : 0}" rd="1" remote="${remoteOf(from)}"`,
+  ],
+  'Unbound in Docker': (one) => [
+    JSON.stringify({ log: `${unboundReply(one)}\n`, stream: 'stderr', time: one.at }),
   ],
 } satisfies { readonly [log: string]: (one: Lookup, number: number) => readonly string[] };
 

@@ -1,95 +1,28 @@
-/**
- * Lines that dnsmasq 2.90, Unbound 1.17, BIND 9.18 and CoreDNS 1.8 have written when dig asked them: into their own files, through
- * the syslog of BusyBox, and through journalctl. The prefix of CoreDNS's lines follows the log format of Kubernetes (CRI).
- */
+/** The lines of resolvers: in their own files, through syslog and journalctl, and in the logs of containers. */
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { asksOf } from '#actors/math/habits/asks.ts';
-import { rowsOf } from '#actors/telemetry/exporters/rows.ts';
-import { isFlow, type Told } from '#actors/telemetry/logs/format.ts';
+import { isFlow } from '#actors/telemetry/logs/format.ts';
 import { resolverFormat } from '#actors/telemetry/logs/resolvers/format.ts';
-import { recordsOf } from '#proto/flow-batch.ts';
 import { anyCharacter } from '#test/kit/any-character.ts';
-import { ends } from '#test/kit/traffic/exporter-reader.ts';
+import {
+  BIND,
+  COREDNS,
+  DNSMASQ,
+  dnsmasq,
+  RECURSOR,
+  read,
+  said,
+  UNBOUND,
+  unbound,
+  WRITTEN_S,
+  wordsOf,
+} from '#test/kit/traffic/resolver-lines.ts';
 
-/** The clock of these tests: shortly after the lines were written. */
-const WRITTEN_S = 1_798_331_617;
-
-const read = (lines: readonly string[], nowS = WRITTEN_S): readonly Told[] =>
-  lines.map(resolverFormat(() => nowS * 1e3).line).filter((told) => told !== 'other');
-
-const wordsOf = (told: Told): string => {
-  if (!isFlow(told)) return (told as { fault: string }).fault;
-  const asks = asksOf(recordsOf(rowsOf([told], 1).columns), 0)!;
-  const marks = [told.protocol === 6 && 'tcp', asks.unusual && 'unusual', asks.failed && 'lost'];
-  return [ends(told), `${asks.nameBytes}+${asks.domain}`, ...marks.filter(Boolean)].join(' ');
-};
-const said = (lines: readonly string[]): readonly string[] => read(lines).map(wordsOf);
-
-const dnsmasq = (...lines: readonly string[]) =>
-  lines.map((one) => `Dec 27 00:33:30 dnsmasq[98]: ${one}`);
-const unbound = (...lines: readonly string[]) =>
-  lines.map((one) => `[1798331612] unbound[247:0] info: ${one}`);
-const bind = (...lines: readonly string[]) =>
-  lines.map((one) => `27-Dec-2026 00:33:27.416 client @0x7f520b0cf098 ${one}`);
-
-const DNSMASQ = dnsmasq(
-  'started, version 2.90 cachesize 150',
-  'query[A] www.example.org from 10.0.0.20',
-  'forwarded www.example.org to 10.0.0.54',
-  'reply www.example.org is 192.0.2.1',
-  'query[type=999] x.example.org from 10.0.0.20',
-  'cached x.example.org is NXDOMAIN',
-  'query[A] dangling.example.org from 10.0.0.20',
-  'forwarded dangling.example.org to 10.0.0.54',
-  'reply dangling.example.org is <CNAME>',
-  'reply nope.example.org is NXDOMAIN',
-  'query[PTR] 7.0.0.10.in-addr.arpa from 10.0.0.20',
-  'config error is REFUSED (EDE: not ready)',
-  'query[A] <name unprintable> from 10.0.0.20',
-  'reply <name unprintable> is NXDOMAIN',
-  '220 fd00::20/37250 query[A] six.example.org from fd00::20',
-  '220 fd00::20/37250 forwarded six.example.org to 10.0.0.54',
-  '220 fd00::20/37250 reply six.example.org is NXDOMAIN',
-);
-
-const UNBOUND = unbound(
-  'start of service (unbound 1.17.1).',
-  '10.0.0.20 t.example.org. TXT IN',
-  '10.0.0.20 t.example.org. TXT IN NOERROR 0.000671 0 60',
-  '10.0.0.20 a?b?c?d??x??.example.org. A IN',
-  '10.0.0.20 a?b?c?d??x??.example.org. A IN NXDOMAIN 0.000528 0 97',
-  'example.org. transparent 10.0.0.20@55127 www.example.org. A IN',
-  '10.0.0.20 version.bind. TXT CH',
-  '10.0.0.20 . NS IN',
-  '10.0.0.20 . NS IN REFUSED 0.000000 1 28',
-  'fd00::20 six.example.org. A IN',
-  'fd00::20 six.example.org. A IN NXDOMAIN 0.000841 0 88',
-);
-
-const ODD = String.raw`a\032b\.c\010d\200\(x\)\\.example.org`;
-const BIND = bind(
-  '10.0.0.20#42932 (x.example.org): query: x.example.org IN TYPE999 +E(0)K (10.0.0.53)',
-  '10.0.0.20#35861 (www.example.org): view inner: query: www.example.org IN A +E(0)TK (10.0.0.53)',
-  `10.0.0.20#53248 (${ODD}): view inner: query: ${ODD} IN A +E(0)K (10.0.0.53)`,
-  '10.0.0.20#54088 (elsewhere.com): view inner: query failed (REFUSED) for elsewhere.com/IN/A at query.c:5708',
-  '10.0.0.20#55084 (version.bind): query: version.bind CH TXT +E(0)K (10.0.0.53)',
-  '10.0.0.20#55439 (WwW.eXample.org): view inner: query: WwW.eXample.org IN MX +E(0)K (10.0.0.53) [ECS 1.2.3.0/24/0]',
-  'fd00::20#38920 (six.example.org): view inner: query: six.example.org IN A +E(0)K (fd00::53)',
-);
-
-const COREDNS = [
-  'CoreDNS-1.8.4',
-  '[INFO] 10.0.0.20:35632 - 34731 "A IN www.example.org. udp 56 false 1232" NOERROR qr,aa,rd,ra 64 0.000736649s',
-  '[INFO] 10.0.0.20:45005 - 34106 "TXT IN t.example.org. tcp 54 false 65535" NOERROR qr,rd,ra 31 0.00105722s',
-  '[INFO] 10.0.0.20:50959 - 35434 "A IN nope.example.org. udp 57 false 1232" NXDOMAIN qr,rd,ra 34 0.000307707s',
-  String.raw`[INFO] 10.0.0.20:52774 - 7471 "A IN a\ b\.c\010d\200\"x\\.example.org. udp 64 false 1232" NOERROR qr,aa,rd,ra 80 0.000291315s`,
-  '[INFO] 10.0.0.20:47725 - 8240 "TXT CH version.bind. udp 53 false 1232" NOERROR qr,aa,rd,ra 67 0.000473507s',
-  '[INFO] 10.0.0.20:40638 - 36145 "A IN a.dead.example.net. udp 59 false 1232" NOERROR - 0 1.014557661s',
-  '[ERROR] plugin/errors: 2 a.dead.example.net. A: read udp 10.0.0.54:43858->10.0.0.54:54: read: connection refused',
-  '[INFO] 10.0.0.20:43925 - 57364 "A IN n.example.org. udp 31 false 512" NOERROR qr,aa,ra 60 0.000252673s',
-  '[INFO] [fd00::20]:58107 - 50266 "A IN six.example.org. udp 56 false 1232" NOERROR qr,aa,rd,ra 64 0.000599082s',
-].map((one) => `2026-12-27T00:33:37.403764123Z stdout F ${one}`);
+const AT = '2026-12-27T00:33:37.403764Z';
+const inDocker = (line: string, end = '\n'): string =>
+  JSON.stringify({ log: line + end, stream: 'stderr', time: AT });
+const inRfc5424 = (line: string): string =>
+  `<30>1 ${AT} gw unbound 7 - [meta sequenceId="1"] ${line.replace(/^.*?unbound/, '')}`;
 
 describe('a log tells who asked for what, and no port or server that it does not name', () => {
   test('dnsmasq', () => {
@@ -137,6 +70,30 @@ describe('a log tells who asked for what, and no port or server that it does not
     ]);
   });
 
+  test('PowerDNS Recursor, also from its packet cache and behind the PROXY protocol', () => {
+    expect(said(RECURSOR)).toEqual([
+      '10.0.0.20:43782 > :::53 4+example.org',
+      '10.0.0.20:58411 > :::53 4+example.org',
+      '10.0.0.20:38637 > :::53 5+example.org lost',
+      '10.0.0.20:56879 > :::53 5+example.org lost',
+      '10.0.0.20:44471 > :::53 2+example.org tcp unusual lost',
+      '10.0.0.20:33905 > :::53 2+example.org tcp unusual lost',
+      '10.0.0.20:49358 > :::53 2+example.org unusual lost',
+      '10.0.0.20:54724 > :::53 12+example.org lost',
+      '10.0.0.20:39214 > :::53 23+example.org lost',
+      'fd00::20:39544 > :::53 4+example.org lost',
+      '10.0.0.77:2313 > :::53 3+example.org lost',
+      '10.0.0.77:2313 > :::53 3+example.org lost',
+    ]);
+  });
+
+  test('PowerDNS Recursor: a cached answer is the last one for its name', () => {
+    const [, found = '', cached = ''] = RECURSOR;
+    const lost = found.replace('rcode="0"', 'rcode="3"').replace('www', 'WWW');
+    const told = said([cached, lost, cached, found, cached]);
+    expect(told.map((words) => words.endsWith('lost'))).toEqual([false, true, true, false, false]);
+  });
+
   test('CoreDNS', () => {
     expect(said(COREDNS)).toEqual([
       '10.0.0.20:35632 > :::53 4+example.org',
@@ -147,6 +104,16 @@ describe('a log tells who asked for what, and no port or server that it does not
       'fd00::20:58107 > :::53 4+example.org',
     ]);
   });
+});
+
+test.each<[string, (line: string) => string]>([
+  ['Docker', (line) => inDocker(line)],
+  ['Docker with a terminal', (line) => inDocker(line, '\r\n')],
+  ['Kubernetes', (line) => `${AT} stderr F ${line}`],
+  ['kubectl logs --timestamps', (line) => `${AT} ${line}`],
+])('all resolvers are read in the log of %s', (_, wrap) => {
+  const plain = [...DNSMASQ, ...UNBOUND, ...BIND, ...COREDNS, ...RECURSOR];
+  expect(said(plain.map((line) => wrap(line.replace(/^\S+ stdout F /, ''))))).toEqual(said(plain));
 });
 
 test('an answer of dnsmasq is that of all who wait for the name, whatever stands between', () => {
@@ -180,10 +147,14 @@ test('what would accuse nobody, or somebody else, is left out', () => {
   expect(said(dnsmasq('query[A] a from 10.0.0.1 b.example.org from 10.0.0.20'))).toEqual([
     '10.0.0.20:0 > :::53 18+example.org',
   ]);
-  const quoting = [DNSMASQ[1]!, UNBOUND[1]!, BIND[0]!, COREDNS[1]!].flatMap((line) =>
-    [line, line.replace(/^.*?(?=dnsmasq|unbound|client|\[INFO)/, '')].flatMap((inner) => [
+  const quoting = [DNSMASQ[1]!, UNBOUND[1]!, BIND[0]!, COREDNS[1]!, RECURSOR[1]!].flatMap((line) =>
+    [line, line.replace(/^.*?(?=dnsmasq|unbound|client|msg=|\[INFO)/, '')].flatMap((inner) => [
       `Dec 27 00:33:30 gw sshd[7]: ${inner}`,
       `Dec 27 00:33:30 sshd: ${inner}`,
+      `<38>1 ${AT} gw sshd - - - ${inner}`,
+      `<38>1 ${AT} gw - - - - ${inner}`,
+      `<38>1 ${AT} gw unbound - - [a b="] ${inner}`,
+      inDocker(`sshd: x\n${inner}`),
       ...dnsmasq(`reply t.example.org is ${inner}`),
     ]),
   );
@@ -233,6 +204,15 @@ describe('times', () => {
     [`2026-12-27T01:33:37.403764123+01:00 stdout F ${C}`, 0.403764],
     [`2026-12-27T00:33:37.403764123Z ${C}`, 0.403764],
     [`2026-12-27T00:33:37+0000 vm coredns[7]: ${C}`, 0.5],
+    [`<30>Dec 27 01:33:37 unbound: [391:0] info: ${U}`, 0.5],
+    [`<30>1 ${AT} vm unbound - - -  [391:0] info: ${U}`, 0.403764],
+    [`<30>1 ${AT} vm named 7 - [a b="\\"\\] " c=""][d] \uFEFF${B}`, 0.403764],
+    [inRfc5424(UNBOUND[1]!), 0.403764],
+    [inDocker(`Dec 27 00:33:37 ${D}`), 0.403764],
+    [
+      `${AT} vm pdns-recursor[7]: ${RECURSOR[1]!.replace(/ts="[^"]+"/, 'ts="1798331617.416"')}`,
+      0.416,
+    ],
   ])('without a zone they are those of this machine: %s', (line, afterS) => {
     inZone('Europe/Berlin');
     expect(secondsOf([line])).toEqual([expect.closeTo(WRITTEN_S + afterS, 5)]);
@@ -277,7 +257,15 @@ test('whatever is put into a line, it is a question, a short fault of one line, 
     fc.string({ unit: anyCharacter, maxLength: 80 }),
     fc.constantFrom('..', '\\', '\\999', ' is ', ' from ', '9'.repeat(30), 'a '.repeat(1_900)),
   );
-  const lines = fc.constantFrom(...DNSMASQ, ...UNBOUND, ...BIND, ...COREDNS);
+  const wrapped = UNBOUND.flatMap((line) => [inDocker(line), inRfc5424(line)]);
+  const lines = fc.constantFrom(
+    ...DNSMASQ,
+    ...UNBOUND,
+    ...BIND,
+    ...COREDNS,
+    ...RECURSOR,
+    ...wrapped,
+  );
   const format = resolverFormat(() => WRITTEN_S * 1e3);
   fc.assert(
     fc.property(lines, fc.nat(), fc.nat(4), piece, (line, place, cut, text) => {

@@ -81,7 +81,7 @@ test('a growing log without questions says so once, and does not wait for its ro
   // Each look at the log reads the clock twice, and each line not at all.
   await vi.waitUntil(() => now.mock.calls.length > 10, { timeout: 10_000 });
   await reading.close();
-  expect(warnings).toEqual([expect.stringContaining('such as PowerDNS Recursor')]);
+  expect(warnings).toEqual([expect.stringContaining('no queries in a known format')]);
 });
 
 test('each question counts once and with its answer, over a rotation between the two and a restart', async () => {

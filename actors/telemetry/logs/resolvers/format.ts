@@ -2,14 +2,15 @@
  * Parses the query logs of resolvers, alone or mixed with other lines. A query is recorded at its own line, so it counts once
  * whether or not answers are logged, and across a restart. While it waits, a later line may add that the name does not exist.
  */
-import { type Lru, newLru, peek, remove, touch } from '#proto/lru.ts';
+import { holds, type Lru, newLru, peek, remove, touch } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
 import { DNS_PORT } from '../../capture/question.ts';
 import type { Question } from '../../exporters/record.ts';
 import { isFlow, type LogFormat, type Told, timeFault } from '../format.ts';
 import { questionOf } from '../names.ts';
+import { unwrapped } from './envelope.ts';
 import { type Query, type Said, saidIn } from './lines.ts';
-import { stampOf, stampReader } from './stamp.ts';
+import { stampReader } from './stamp.ts';
 
 /** BIND writes a name twice, with up to four characters for each of its 255 bytes. */
 const LINE_LETTERS_MAX = 4_096;
@@ -24,8 +25,8 @@ const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
 const UNTIMED =
   'it begins with no time: set print-time in the channel of BIND, or use journalctl -o short-iso or kubectl logs --timestamps';
 const NO_QUERIES =
-  'it has no queries in a known format: set log-queries in dnsmasq, log-replies in Unbound, querylog in BIND, or log in CoreDNS. ' +
-  'Other resolvers, such as PowerDNS Recursor, and lines in JSON or in the syslog format of RFC 5424 are not read';
+  'it has no queries in a known format: set log-queries in dnsmasq, log-replies in Unbound, querylog in BIND, log in CoreDNS, ' +
+  "or quiet=no in PowerDNS Recursor 4.8 or newer. Other resolvers, and JSON other than Docker's, are not read";
 const NAMELESS = 'dnsmasq does not write names with unprintable characters';
 const OWN = "the resolver's own machine has asked, by an address that names no host (loopback)";
 
@@ -80,17 +81,33 @@ const answerAll = (open: Open, record: Extract<Said, { kind: 'record' }>): void 
   }
 };
 
+/**
+ * PowerDNS logs no response code for an answer from its packet cache, so the names that did not exist are remembered in `lost`.
+ * Otherwise only the first of the hosts that look up the same generated domains would be reported.
+ */
+const isCachedLost = (
+  lost: Lru<string, true>,
+  key: string,
+  isLost: boolean | undefined,
+): boolean => {
+  if (isLost === undefined) return holds(lost, key);
+  if (isLost) touch(lost, key, true, NAMES_MAX);
+  else remove(lost, key);
+  return isLost;
+};
+
 /** `now`: Unix ms, for times without a year. */
 export const resolverFormat = (now: () => number): LogFormat => {
   const microsecondsAt = stampReader(now);
   const open: Open = { questions: newLru(), alias: undefined };
+  const lost: Lru<string, true> = newLru();
   const tell = (query: Query, time: string | undefined, isLost: boolean): Told =>
     time === undefined ? { fault: UNTIMED } : toldOf(query, time, microsecondsAt(time), isLost);
   return {
     header: () => undefined,
     line: (text) => {
       if (text.length > LINE_LETTERS_MAX) return 'other';
-      const { time, rest } = stampOf(text);
+      const { time, rest } = unwrapped(text);
       const said = saidIn(rest);
       if (said === undefined) return 'other';
       switch (said.kind) {
@@ -103,6 +120,8 @@ export const resolverFormat = (now: () => number): LogFormat => {
         case 'reply':
           if (said.key !== undefined && answerOne(open, said.key, said.isLost)) return 'other';
           return tell(said.query, time, said.isLost);
+        case 'cacheable':
+          return tell(said.query, said.time, isCachedLost(lost, said.key, said.isLost));
         case 'record':
           answerAll(open, said);
           return 'other';

@@ -1,6 +1,6 @@
 /**
- * Parses the text after the timestamp in lines of dnsmasq, Unbound, BIND and CoreDNS. Attackers control the queried names, and in
- * syslog also parts of other programs' lines. Each pattern must therefore match the whole line, never a part of it.
+ * Parses the text after the timestamp in lines of dnsmasq, Unbound, BIND, CoreDNS and PowerDNS Recursor. Attackers control the queried
+ * names, and in syslog also parts of other programs' lines. Each pattern must therefore match the whole line.
  */
 
 export type Query = {
@@ -23,6 +23,14 @@ export type Said =
       readonly query: Query;
       readonly key: string | undefined;
       readonly isLost: boolean;
+    }
+  /** An answer of PowerDNS, which has its own time. `isLost` is undefined if it repeats the last answer for `key` from a cache. */
+  | {
+      readonly kind: 'cacheable';
+      readonly query: Query;
+      readonly key: string;
+      readonly time: string;
+      readonly isLost: boolean | undefined;
     }
   /** A dnsmasq record, which answers all pending queries for its name. After a CNAME, the same process logs the target name. */
   | {
@@ -108,12 +116,9 @@ const bind = (text: string): Said | undefined => {
   return { kind: 'query', query: { client, port, server, ...asked }, key: undefined };
 };
 
-/**
- * The default format of the plugin `log`, as a container runtime (CRI), `kubectl logs --timestamps` or syslog passes it on. A space
- * or a quotation mark in a name has a backslash before it.
- */
+/** The default format of the plugin `log`. A space or a quotation mark in a name has a backslash before it. */
 const COREDNS = new RegExp(
-  String.raw`^(?:stdout F |${HOST}coredns(?:\[\d+\])?: )?\[INFO\] \[?(?<client>${ADDRESS})${SCOPE}\]?:(?<port>\d+) - \d+ ` +
+  String.raw`^(?:${HOST}coredns(?:\[\d+\])?: )?\[INFO\] \[?(?<client>${ADDRESS})${SCOPE}\]?:(?<port>\d+) - \d+ ` +
     String.raw`"(?<type>[\w-]+) IN (?<name>(?:\\.|[^\\ ])+) (?<protocol>udp|tcp) \d+ (?:true|false) \d+" ` +
     String.raw`(?<code>[\w-]+) (?<flags>[a-z,]+|-) \d+ [\d.]+s$`,
 );
@@ -128,11 +133,39 @@ const coredns = (text: string): Said | undefined => {
   return { kind: 'reply', query, key: undefined, isLost: code === NO_SUCH_NAME };
 };
 
+const FIELD = String.raw` ([\w-]+)="((?:\\.|[^\\"])*)"`;
+const FIELDS = new RegExp(FIELD, 'g');
+/** A structured line with an answer. The line with the question adds nothing to it. */
+const RECURSOR = new RegExp(
+  String.raw`^(?:${HOST}pdns[-_]recursor(?:\[\d+\])?: (?:${OWN_TIME})?)?` +
+    `msg="(?:Answer|(?:Question|TCP question) answered from packet cache)"(?<fields>(?:${FIELD})+)$`,
+);
+/** With the PROXY protocol, the address of dnsdist follows that of its client. */
+const REMOTE = new RegExp(String.raw`^\[?(?<client>${ADDRESS})${SCOPE}\]?:(?<port>\d+)(?: |$)`);
+const RCODE_NO_SUCH_NAME = '3';
+
+const recursor = (text: string): Said | undefined => {
+  const fields = RECURSOR.exec(text)?.groups?.fields;
+  if (fields === undefined) return undefined;
+  const values: { readonly [key: string]: string | undefined } = Object.fromEntries(
+    fields.matchAll(FIELDS).map(([, key = '', value]) => [key, value] as const),
+  );
+  const { ts: time, qname, qtype, proto, rcode, rd, remote = '', source = remote } = values;
+  const { client, port } = REMOTE.exec(source)?.groups ?? {};
+  if (!time || !qname || !qtype || client === undefined || rd === '0') return undefined;
+  // The name is escaped twice: as in a zone file, and then as a quoted value.
+  const name = fromZoneText(qname.replace(/\\(.)/g, '$1'));
+  const query = { client, port, name, type: typeOf(qtype), isTcp: proto === 'tcp' };
+  const isLost = rcode === undefined ? undefined : rcode === RCODE_NO_SUCH_NAME;
+  return { kind: 'cacheable', query, key: `${name.toLowerCase()} ${qtype}`, time, isLost };
+};
+
 const parsed = (text: string): Said | undefined =>
-  dnsmasq(text) ?? unbound(text) ?? bind(text) ?? coredns(text);
+  dnsmasq(text) ?? unbound(text) ?? bind(text) ?? coredns(text) ?? recursor(text);
 
 /** A syslog server may chain host names, and after RFC 5424 it writes the tag without a colon, or with a second space. */
-const RELAYED = /^[\w.:/@-]*\w ((?:dnsmasq|unbound|named|coredns)(?:\[\d+\])?):? {1,2}/;
+const RELAYED =
+  /^[\w.:/@-]*\w ((?:dnsmasq|unbound|named|coredns|pdns[-_]recursor)(?:\[\d+\])?):? {1,2}/;
 
 /** Undefined for a line of another program, or about something else. */
 export const saidIn = (text: string): Said | undefined =>
