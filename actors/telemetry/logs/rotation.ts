@@ -131,6 +131,22 @@ const isNamedAfter = (name: string): ((other: string) => boolean) => {
 
 const PACKED = /\.(?:gz|zst|xz)$/;
 
+/** A date that begins with its year, and may go on with a time. Such dates sort as text. */
+const DATE = /(?<!\d)20\d\d(?:[-_.:T]?\d\d){2,5}(?!\d)/;
+
+/**
+ * Some programs begin a file with a new date each day and move a link to it, as OPNsense does with `latest.log`. A file with a
+ * later date than the link's target is read when the link has reached it.
+ */
+const isBeforeTarget = (target: string): ((other: string) => boolean) => {
+  const [isRotated, series] = [isNamedAfter(target), target.replace(DATE, '/')];
+  return (other) => {
+    const plain = other.replace(PACKED, '');
+    const isOfSeries = series !== target && plain.replace(DATE, '/') === series;
+    return isOfSeries ? plain <= target : isRotated(other);
+  };
+};
+
 /** The names that the kubelet gives, which sort by time. */
 const STAMPED = /\.20\d{6}-\d{6}(?:\.gz)?$/;
 
@@ -146,10 +162,10 @@ const newestFirst = (files: readonly SourceFile[]): readonly SourceFile[] =>
       );
 
 /** The rotated files in the log's folder. A compressed file is incomplete while its original still exists. */
-const rotatedBeside = (log: string): readonly SourceFile[] => {
+const rotatedBeside = (log: string, matching: typeof isNamedAfter): readonly SourceFile[] => {
   const [folder, name] = [path.dirname(log), path.basename(log)];
   if (!existsSync(folder)) return [];
-  const family = new Set(readdirSync(folder).filter(isNamedAfter(name)));
+  const family = new Set(readdirSync(folder).filter(matching(name)));
   return [...family]
     .filter((one) => one !== name && !(PACKED.test(one) && family.has(one.replace(PACKED, ''))))
     .flatMap((one) => fileAt(path.join(folder, one)) ?? []);
@@ -169,10 +185,10 @@ const targetOf = (log: string): string => {
 
 /** The rotated files, newest first. Those of a link, as in /var/log/containers, are usually beside its target. */
 const rotatedOf = (log: string): readonly SourceFile[] => {
-  const own = rotatedBeside(log);
+  const own = rotatedBeside(log, isNamedAfter);
   try {
     const target = own.length === 0 ? targetOf(log) : log;
-    return newestFirst(target === log ? own : rotatedBeside(target));
+    return newestFirst(target === log ? own : rotatedBeside(target, isBeforeTarget));
   } catch (error) {
     // The link has just been replaced, or this user may not list the folder of its target.
     if (['ENOENT', 'EINVAL', 'EACCES'].includes(codeOf(error))) return own;

@@ -93,6 +93,29 @@ test('the rotated files of a link are found beside its target, also before the n
   expect(await pieceAfter(link, placeOf(Buffer.from('a\n'), 2))).toMatchObject(found);
 });
 
+test.each(['dns1_2027010#.log', '2027-01-0#-dns1.log', 'dns1-2027-01-01-0#:00.log'])(
+  'a link that has moved on to a later %s is resumed in the files before it',
+  async (pattern) => {
+    const folder = logFolder();
+    const named = (day: number) => pattern.replace('#', String(day));
+    const write = (name: string, content: string | Uint8Array, atS: number) => {
+      writeFileSync(path.join(folder, name), content);
+      utimesSync(path.join(folder, name), atS, atS);
+    };
+    write(`${named(1)}.gz`, gzipSync('1\nrest\n'), 1);
+    // The fourth file has been begun before the link is moved to it.
+    for (const day of [2, 3, 4]) write(named(day), `${day}\n`, day);
+    write(named(2).replace('dns1', 'dns2'), 'another server\n', 2.5);
+    const link = path.join(folder, 'latest.log');
+    symlinkSync(named(3), link);
+    const after = async (head: string, isDone: boolean) =>
+      (await pieceAfter(link, placeOf(Buffer.from(head), 2, isDone))).piece?.file.name;
+    expect(await after('1\n', false)).toBe(`${named(1)}.gz`);
+    expect(await after('1\n', true)).toBe(named(2));
+    expect(await after('2\n', true)).toBe('latest.log');
+  },
+);
+
 test('a Suricata that writes one log for each thread is named', async () => {
   const folder = logFolder();
   writeFileSync(path.join(folder, 'eve.1.json'), '');
