@@ -1,6 +1,6 @@
 /**
- * Claim: how long a question and its answer take: parked (both threads asleep before it) against postMessage, and hot
- * (one right after the other). Also how long the program's own `system.ask` takes.
+ * Measures the latency of an ask against postMessage, both parked (both threads asleep beforehand) and hot (back to back). Also
+ * measures `system.ask` from the main program.
  *
  *   node runtime bench ask [--rounds n] [-o json]
  */
@@ -12,12 +12,12 @@ import { benchMain, type Options } from './kit/main.ts';
 import { type Figures, interleave } from './kit/rounds.ts';
 import { compared, figure, type Measured, quantile } from './kit/rows.ts';
 
-/** The code is compiled before it is timed, that of resting, too, as in a system that runs for longer than this. */
+/** The warm-up lets V8 compile the code, including the parking path, as in a long-running system. */
 const PARKED = { asks: 400, warm: 30_000, rests: 400, pauseMs: 2 };
-/** Longer than a thread dozes. */
+/** The pause is longer than a thread dozes before it parks (runtime/thread/patience.ts). */
 const LONG = { asks: 100, warm: 30_000, rests: 100, pauseMs: 20 };
 const HOT = { asks: 50_000, warm: 30_000, rests: 0, pauseMs: 0 };
-/** postMessage is asked less often at once: it takes 70 times as long. */
+/** postMessage gets fewer back-to-back asks, because each takes 70 times as long. */
 const posted = (given: typeof PARKED, warm: number, asks = given.asks) => ({
   ...given,
   ...{ warm, asks },

@@ -37,7 +37,7 @@ import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
 
 const SCANNER = '198.51.100.66';
-/** Where the carrier has no IPv4 host. */
+/** The scan's target if the capture has no IPv4 host. */
 const TARGET = '203.0.113.10';
 /** A SYN scan of three hosts, 4,993 packets in 6 s. */
 const REAL_SCAN = 'port_scan__pcaphunt__ps-tcp_syn';
@@ -45,11 +45,11 @@ const INCIDENTS_SHOWN = 3;
 
 type Row = {
   readonly name: string;
-  /** Class of the manifest, or what was spliced in. */
+  /** The capture's class in the manifest, or the kind of scan that was spliced in. */
   readonly kind: string;
   readonly counted: FlowCount;
   readonly run: SourceRun;
-  /** What is not as it should be. */
+  /** The checks that failed. */
   readonly faults: readonly string[];
 };
 
@@ -83,7 +83,7 @@ const countFaults = ({ read, report }: SourceRun, counted: FlowCount): string[] 
 
 const SPOOFED_ACTIONS: readonly string[] = ['drop'];
 
-/** A spoofable source is never dropped: who forges addresses would choose whom we cut off. */
+/** A spoofable source must never be dropped, or an attacker could choose whom we block by forging addresses. */
 const policyFaults = ({ fates, payloads }: SourceRun): string[] =>
   [...fates.policies.values()]
     .filter((state) => SPOOFED_ACTIONS.includes(state.action))
@@ -110,7 +110,7 @@ const measure = async ({ name, kind, file }: Case): Promise<Row> => {
   return { name, kind, counted, run, faults };
 };
 
-/** The capture with a real SYN scan, and with a scan by connect(), of its busiest host. */
+/** Runs the capture twice with a scan of its busiest host spliced in: a real SYN scan, then a connect() scan. */
 const spliced = async (one: Case): Promise<Row[]> => {
   const made = temporaryFolder('cybermesh-spliced-');
   try {
@@ -153,7 +153,7 @@ const incidentsText = (run: SourceRun): string => {
   return [...shown, ...(more > 0 ? [`and ${more} more`] : [])].join('; ') || '-';
 };
 
-/** What flows and conversations differ by; `reused`: tshark begins a stream anew at a SYN that we see repeated. */
+/** Breaks down the difference between flows and conversations. `reused`: tshark starts a new stream at a SYN that we treat as a repeat. */
 const differences = ({ flows, conversations, others, splits }: FlowCount): string => {
   const named = SPLITS.map((name): readonly [string, number] => [name, splits[name]]);
   const more = others + named.reduce((sum, [, n]) => sum + n, 0);
@@ -259,7 +259,7 @@ const plain = ({ name, kind, counted, run, faults }: Row) => ({
   faults,
 });
 
-/** Each distinct warning of all runs, and in how many of them it stood. */
+/** Lists each distinct warning with the number of runs that logged it. */
 const warningsText = (rows: readonly Row[]): string => {
   const counts = new Map<string, number>();
   for (const { run } of rows) {
@@ -292,7 +292,7 @@ const main = async (): Promise<void> => {
       add(await measure(one));
       if (one.name.startsWith('benign')) add(...(await spliced(one)));
     } catch (fault) {
-      // One run that fails is not all runs: it has no row, and the end says so.
+      // Continue with the other runs. The failed one gets no row and sets the exit code.
       console.error(`FAIL ${one.name}: ${fault}`);
       process.exitCode = 1;
     }

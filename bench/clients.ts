@@ -1,7 +1,7 @@
 /**
- * Claim: with 1,000 clients of the API at once, slow ones among them, detection and agreement go on as if nobody asked. The
- * clients are a process of their own. In earnest they are on other machines, so the baseline is the same node beside a load
- * that takes as much processor time as they did, and asks nothing.
+ * Claim: 1,000 concurrent API clients, some of them slow, do not slow down detection or consensus. The clients run in a separate
+ * process. In production they would be on other machines, so the baseline is the same node next to a process that uses as much
+ * CPU time as they did and sends no requests.
  *
  *   node bench/clients.ts [--rounds n] [-o json]
  */
@@ -22,7 +22,7 @@ const ROUND_S = 20;
 const SETTLE_MS = 10_000;
 const PATIENCE_MS = 60_000;
 
-/** Of all actors together. */
+/** Sums a metric over all actors. */
 const sumIn = (text: string, name: string): number =>
   [...text.matchAll(new RegExp(`^cybermesh_${name}\\{[^}]*\\} (\\S+)$`, 'gm'))].reduce(
     (sum, [, value]) => sum + Number(value),
@@ -32,9 +32,9 @@ const sumIn = (text: string, name: string): number =>
 const fixture = (name: string, ...given: readonly (string | number)[]) =>
   launch(NODE, [path.join(ROOT, 'bench/fixtures', name), ...given.map(String)]);
 
-/** Gives what the node does while some work goes on beside it. */
+/** Returns a function that measures the node while `work` runs. */
 const watching = (control: ControlClient, pid: number) => {
-  /** A busy node may need more than one deadline for them. */
+  /** Retries, because the request may time out on a busy node. */
   const metrics = () => until(() => control.metrics().catch(() => undefined), PATIENCE_MS);
   const stat = `/proc/${pid}/stat`;
   return async (work: () => Promise<unknown>): Promise<Figures> => {

@@ -1,9 +1,9 @@
 /**
- * Claim: at four validators a block is committed within 100 ms of its proposal at the median, without a view change.
- * Two loads: the traffic of `npm start` for 40 s, and a campaign of scanners, each an incident of its own, as fast as
- * the signer lets them out (100 a second). As root some scanners more, two a second, with nftables in a network namespace
- * that is made and removed here: how long it takes from the proposal, from the first word on the bus that the block is
- * committed, and from the agent's mailbox, until the kernel has confirmed it (`applied`).
+ * Claim: with four validators, the median block is committed within 100 ms of its proposal, without a view change. There are two
+ * loads: the traffic of `npm start` for 40 s, and a campaign of scanners, one incident each, at the signer's rate limit (100 per
+ * second). As root, a third load has two scanners per second and nftables in a temporary network namespace. It measures the time
+ * until the kernel confirms a policy (`applied`) from three points: the proposal, the first commit message on the bus, and
+ * arrival in the agent's mailbox.
  *
  *   node bench/commit.ts [scanners] [-o json]
  */
@@ -31,7 +31,7 @@ type Load = { readonly load: string; readonly report: Report; readonly faults: r
 
 const synthetic = async (): Promise<Load> => {
   const { report } = await runSource('synthetic', { forS: SYNTHETIC_S });
-  // It ends in the middle of what it does: nothing adds up that is still on its way.
+  // The run stops with messages still in flight, so its totals cannot be checked.
   return { load: `synthetic, ${SYNTHETIC_S} s`, report, faults: [] };
 };
 
@@ -51,7 +51,7 @@ const campaigned = async (
   }
 };
 
-/** One policy after the other, as attacks come. */
+/** Policies arrive one at a time, as they do with real attacks. */
 const firewalled = async (): Promise<Load> => {
   const netns = `cmcommit${process.pid}`;
   const namespace = new Namespace(netns);

@@ -27,7 +27,7 @@ const succeeded = async <T>(call: Promise<Result<T, string>>): Promise<T> => {
   return result.value;
 };
 
-/** Runs `work` `count` times to warm up, and as often again for the mean. */
+/** Runs `work` `count` times to warm up, then returns the mean duration of `count` more runs. */
 const meanUs = async (count: number, work: (k: number) => Promise<unknown>): Promise<number> => {
   for (let k = 0; k < count; k++) await work(k);
   const beganMs = performance.now();

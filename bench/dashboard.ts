@@ -1,7 +1,7 @@
 /**
- * Claims: the dashboard scrolls through 10,000 policies at 60 frames a second, is there within a second, and costs the node
- * less than 1 % of a core while somebody looks at it. Frames are those that Chromium reports in its trace; the processor
- * time is that of a whole node without traffic, with and without the page.
+ * Claims: the dashboard scrolls through 10,000 policies at 60 frames per second, loads within a second, and costs the node less
+ * than 1 % of a core while it is open. Frames are counted from Chromium's trace. CPU time is that of a whole node without
+ * traffic, with and without the page open.
  *
  *   node bench/dashboard.ts [--rounds n] [-o json]
  */
@@ -22,7 +22,7 @@ const POLICIES = 10_000;
 const SCROLL_MS = 5000;
 const WHEEL_PX = 120;
 const FRAME_MS = 1000 / 60;
-/** The start is over, its garbage collected. */
+/** Long enough for startup to finish and its garbage to be collected. */
 const SETTLE_MS = 30_000;
 const LOOK_MS = 20_000;
 const PATIENCE_MS = 120_000;
@@ -34,7 +34,7 @@ type TraceEvent = {
   readonly args: { readonly frame_reporter?: Report };
 };
 
-/** Share of the frames of scrolling that did not come in time, of those that Chromium wanted to draw. */
+/** The percentage of scroll frames that were dropped, among those that Chromium wanted to draw. */
 const lateIn = (trace: Buffer): number => {
   const { traceEvents } = JSON.parse(trace.toString()) as { traceEvents: TraceEvent[] };
   const frames = traceEvents
@@ -88,7 +88,7 @@ const openNode = async () => {
 
 type Node = Awaited<ReturnType<typeof openNode>>;
 
-/** Until the first sentence stands there. Nothing is in the browser's cache. */
+/** Measures the time until the headline appears, with an empty browser cache. */
 const firstLoad = async (browser: Browser, { url }: Node): Promise<[Page, number]> => {
   const page = await browser.newPage();
   page.setDefaultTimeout(PATIENCE_MS);

@@ -1,6 +1,6 @@
 /**
- * Claim: threads terminated at random, senders and receivers, under flood: every lane goes on, nothing arrives twice, each
- * death is noticed by whoever watches, at most the message in hand is lost, and every slab comes back.
+ * Claim: when sender and receiver threads are terminated at random under full load, every lane keeps working, nothing arrives
+ * twice, watchers notice each death, at most the message being processed is lost, and every slab is returned.
  *
  *   node runtime bench deaths [--rounds seeds] [-o json]     KILLS (all seeds together), SEED
  */
@@ -15,10 +15,10 @@ import { figure, type Measured } from './kit/rows.ts';
 
 const KILLS = Number(process.env.KILLS ?? 1000);
 const SEED = Number(process.env.SEED ?? Date.now() % 100_000);
-/** A lane that has moved nothing for so long is dead. */
+/** A lane that delivers nothing for this long counts as dead. */
 const DEAD_MS = 30_000;
 const PAUSE_MS_MAX = 20;
-/** What a termination may take on average: a new thread is loaded for each, on a machine that has other work. Then time is up. */
+/** The average time allowed per termination before the run is cut short. Each one loads a new thread, possibly on a busy machine. */
 const EACH_MS_MAX = 2000;
 const PROGRESS_MS = 10_000;
 
@@ -44,12 +44,12 @@ const start = (memory: SharedArrayBuffer) => {
   );
   const tree = [benchActor('warden', 'warden', { memory }), ...children];
   const often = { restarts: 1_000_000, periodS: 1 };
-  // Restarted almost at once: what is measured is the lanes, not the patience of the supervisor.
+  // Restart almost at once, because this tests the lanes and not the supervisor's backoff.
   const backoff = { firstMs: 1, mostMs: 2, jitter: 0, resetMs: 1 };
   return testSystem({ ...supervisor('root', tree, 'one_for_one', often), backoff });
 };
 
-/** Says every few seconds how far it is. */
+/** Returns a function that reports progress every few seconds and checks the time limit. */
 const progress = (seed: number, of: number, note: Options['note']) => {
   const beganMs = performance.now();
   let toldMs = beganMs;
@@ -100,7 +100,7 @@ const terminate = async (seed: number, kills: number, note: Options['note']): Pr
     const missed = killed.reduce((all, n, k) => all + Math.abs(n - tally.noticed(k)), 0);
     const torn = system.metrics().actors.reduce((all, one) => all + (one.counters.torn ?? 0), 0);
     const lost = sum('lost');
-    // Each death may take one message in hand of each of its lanes.
+    // Each death may lose one message per lane: the one being processed.
     const over = pairs.reduce((all, k) => {
       const deaths = killed[k % TELLERS]! + killed[TELLERS + Math.floor(k / TELLERS)]!;
       return all + Math.max(0, of(k).lost - deaths);
@@ -125,7 +125,7 @@ const run = async ({ rounds, note }: Options): Promise<Measured[]> => {
   };
   const party = { name: 'deaths', measure };
   const all = await interleave([party], rounds);
-  /** Over all seeds: a median would hide the one that went wrong. */
+  /** Sums over all seeds, because a median would hide a single failure. */
   const total = (key: string): number => all.of('deaths', key).reduce((sum, n) => sum + n, 0);
   const row = (name: string, key: string, gate?: number): Measured => {
     const title = `${total('done')} terminations, ${rounds} seeds: ${name}`;

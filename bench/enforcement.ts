@@ -1,6 +1,6 @@
 /**
- * Claim: elements a second from policies to verified elements in the kernel, restore of all in one transaction,
- * and the latency of one more policy; beside one `nft` and one `iptables` process a rule.
+ * Measures the rate at which policies become verified set elements in the kernel, the time to restore all in one transaction, and
+ * the latency of one more policy. The baselines start one `nft` or `iptables` process per rule.
  *
  *   node bench/enforcement.ts [policies]
  *
@@ -21,7 +21,7 @@ import { provenance } from './kit/provenance.ts';
 
 exitOnSignals();
 
-/** What one fetch of the bus brings. */
+/** The number of policies in one fetch from the bus. */
 const BATCH = 256;
 const SINGLES = 100;
 const TTL_MS = 3_600_000;

@@ -1,5 +1,5 @@
 /**
- * Claim: what each stage of the agent costs for a policy, on one thread that is warm and has nothing else to do.
+ * Measures the cost per policy of each stage of the agent, on one warmed-up thread with no other work.
  *
  *   node bench/enforcer-stages.ts [policies]
  */
@@ -58,7 +58,7 @@ const drafts = entries.map((entry) => ackApplied(entry, signer, 1));
 const acks = signAcks(drafts, signer);
 const known = rememberingReader(trust, 64);
 
-/** The second pass counts. */
+/** Returns the time per policy in the second of two passes. The first is a warm-up. */
 const microseconds = (work: (k: number) => unknown): number => {
   let tookMs = 0;
   for (let pass = 0; pass < 2; pass++) {

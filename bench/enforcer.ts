@@ -1,15 +1,16 @@
 /**
- * Claim: elements and policies a second through the whole agent, and how long one policy takes: signature and proof
- * verified against the genesis, guardrails, in the kernel and read back, on the disk, acknowledged. The agent runs as in
- * a node, on a thread of its own; only the bus is one that has the policies in memory. Counted is from the moment at
- * which the bus puts a message with its proof into the agent's mailbox until it is handed the signed acknowledgement,
- * which the agent writes after the kernel has confirmed. Beside it one `nft` and one `iptables` process a rule.
+ * Measures elements and policies per second through the whole agent, and the latency of one policy. That covers verifying
+ * signature and proof against the genesis, guardrails, writing to the kernel and reading back, saving to disk, and acknowledging.
+ * The agent runs on its own thread, as in a node; only the bus is a stub with the policies in memory. Timing starts when the bus
+ * puts a message with its proof into the agent's mailbox. It ends when the bus gets the signed acknowledgement, which the agent
+ * writes after the kernel has confirmed. The baselines start one `nft` or `iptables` process per rule.
  *
- * Of the many, processor time a policy by thread (WorkerThread: the pool; V8Worker: its garbage and compilers).
+ * The throughput run also reports CPU time per policy by thread (WorkerThread: the pool; V8Worker: garbage collection and
+ * compilers).
  *
- *   node bench/enforcer.ts [policies] [mix,...]      mixes by number, from 0; then nothing beside them
+ *   node bench/enforcer.ts [policies] [mix,...]      mixes are numbered from 0; naming any skips the baselines
  *
- * As root; everything happens in network namespaces that are made and removed here.
+ * Needs root. Everything runs in temporary network namespaces.
  */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -35,7 +36,7 @@ import { provenance } from './kit/provenance.ts';
 exitOnSignals();
 
 const SINGLES = 100;
-/** Between two that come alone. */
+/** The pause between policies in the latency measurement. */
 const PAUSE_MS = 30;
 const countMax = Number(plainArguments()[0] ?? 20_000);
 const wanted = process.argv[3]?.split(',').map(Number);
@@ -43,11 +44,14 @@ if (wanted?.some((k) => MIXES[k] === undefined)) {
   console.error(`no such mix in ${process.argv[3]}: 0 to ${MIXES.length - 1}, with commas between`);
   process.exit(2);
 }
-/** Policies of many elements are fewer. */
+/** Limits the number of policies in mixes that have many elements per policy. */
 const ELEMENTS_MAX = 160_000;
-/** Of those that are counted, so many go before and are not: an agent runs for months, its compilers for seconds. */
+/**
+ * The size of the warm-up relative to the measured run. An agent runs for months, so its first seconds of JIT compilation should
+ * not count.
+ */
 const WARM_SHARE = 0.75;
-/** The chain of the benchmark has a header each second. */
+/** The genesis is dated this far back, because each block advances the chain's time by one second. */
 const BEHIND_MS = 60_000;
 
 const withNamespace = async <T>(work: (netns: string) => Promise<T> | T): Promise<T> => {
@@ -60,7 +64,7 @@ const withNamespace = async <T>(work: (netns: string) => Promise<T> | T): Promis
   }
 };
 
-/** What the kernel holds, by its own word. */
+/** Counts the set elements that the kernel reports. */
 const elementsIn = (netns: string): number => {
   const words = ['netns', 'exec', netns, 'nft', '-j', 'list', 'table', 'inet', 'cybermesh'];
   const maxBuffer = 1 << 28;
@@ -99,7 +103,7 @@ const agentOn = (folder: string, netns: string, mix: Mix, count: number) => {
 const quantile = (sorted: readonly number[], share: number): number =>
   sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))]!;
 
-/** Of one policy, the dearest thread first; what is below a microsecond is left out. */
+/** Formats the CPU time per policy, most expensive thread first. Threads below one microsecond are left out. */
 const spentUs = (before: ReadonlyMap<string, number>, count: number): string => {
   const each = [...threadCpuUs(process.pid)]
     .map(([name, us]) => [name, (us - (before.get(name) ?? 0)) / count] as const)

@@ -1,12 +1,12 @@
 /**
- * Claim: a running node judges 0.6 of the flows a second that `ml` does alone. Each engine is measured alone on one thread,
- * and all three in the node, from the table on disk to the votes, while everything else runs, too.
+ * Claim: a running node processes 0.6 times as many flows per second as `ml` alone. Each engine is measured alone on one thread.
+ * Then all three are measured in a full node, from the table on disk to the votes.
  *
  *   node bench/engines.ts [repetitions of Wednesday in the node's run] [-o json]
  *
- * Beside the rates stands the processor time that a flow takes, of all threads together: a busy machine changes it little.
- * The node reads another table first, for as long as its start takes: a start has a measurement of its own. Telemetry reads
- * ahead by a bounded number of batches, so the time from the first row to the last is the time that all of it takes.
+ * CPU time per flow, summed over all threads, is also reported, because other load on the machine affects it little. The node
+ * reads a warm-up table during startup, which has its own benchmark. Telemetry reads ahead by a bounded number of batches, so the
+ * time from the first row to the last reflects the whole pipeline.
  */
 import { execFileSync } from 'node:child_process';
 import { createWriteStream, readFileSync } from 'node:fs';
@@ -24,16 +24,16 @@ import { threadCpuUs } from './kit/proc.ts';
 import { provenance } from './kit/provenance.ts';
 
 const ALONE_MS = 5000;
-/** Of Wednesday, when every actor runs and before the measured table: by then most of the code is compiled. */
+/** How often Wednesday's flows are repeated between startup and the measured table, so that most of the code is compiled. */
 const WARM_UP_TIMES = 8;
-/** Against a run that never ends, and no claim: on a busy machine it takes many times as long as on one at rest. */
+/** Only guards against a hang, and is not a performance target. A run takes many times longer on a busy machine. */
 const RUN_S = 1500;
 
 type Rate = {
   readonly what: string;
   readonly flows: number;
   readonly perSecond: number;
-  /** Of a flow. */
+  /** CPU time per flow. */
   readonly processorUs: number;
 };
 
@@ -66,7 +66,7 @@ const wednesday = (): { readonly head: Buffer; readonly rows: Buffer } => {
   return { head: text.subarray(0, headEnd), rows: text.subarray(headEnd) };
 };
 
-/** A pipe that the node reads as a table: Wednesday again and again until every actor runs, and then some more. */
+/** Feeds the pipe that the node reads as a table. Wednesday's flows repeat until every actor runs, then `WARM_UP_TIMES` more times. */
 const warmUp = async (pipe: string, { saw }: Running): Promise<void> => {
   const { head, rows } = wednesday();
   let isStarting = true;
@@ -78,11 +78,11 @@ const warmUp = async (pipe: string, { saw }: Running): Promise<void> => {
     while (isStarting) yield rows;
     for (let k = 0; k < WARM_UP_TIMES; k += 1) yield rows;
   };
-  // Opened for both directions, it waits for no reader: there is none where the node does not start.
+  // Opening the pipe read-write avoids waiting for a reader, which never comes if the node fails to start.
   await Promise.all([started, pipeline(table, createWriteStream(pipe, { flags: 'r+' }))]);
 };
 
-/** What telemetry said last in these words: of the measured table. */
+/** Returns telemetry's last log line with this message, which is the one for the measured table. */
 const lineOf = (log: readonly LogLine[], msg: string): LogLine => {
   const line = log.findLast((one) => one.actor === 'detection.telemetry' && one.msg === msg);
   if (line === undefined) throw new Error(`telemetry did not say: ${msg}`);

@@ -1,5 +1,5 @@
 /**
- * Claim: a typed event of 300 bytes, object in and object out, against the same object through postMessage.
+ * Measures sending a typed 300-byte event, including encoding and decoding, against the same object through postMessage.
  *
  *   node runtime bench event [--rounds n] [-o json]
  */

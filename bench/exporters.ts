@@ -1,10 +1,10 @@
 /**
- * Claim: telemetry takes 20,000 flows a second that one exporter tells over UDP, loses none, and needs a tenth of a core for it.
+ * Claim: telemetry takes 20,000 flows a second from one exporter over UDP, loses none, and needs a tenth of a core for it.
  * NetFlow v9 and IPFIX come from softflowd, and sFlow from pmacct.
  *
  *   node bench/exporters.ts [flows a second] [seconds] [-o json]
  *
- * The processor time is that of the thread that listens, decodes, lets flows wait for their other direction and writes rows,
+ * The CPU time is that of the thread that listens, decodes, holds flows until their reverse direction arrives and writes rows,
  * with the settings that the product has by default. Needs softflowd and pmacct.
  */
 import { spawn } from 'node:child_process';
@@ -25,13 +25,13 @@ const { collectorOf, exporterReading } = await asNodesRun<
 >('actors/telemetry/exporters/listening.ts');
 
 const EXPORTER = fileURLToPath(new URL('fixtures/flow-exporter.ts', import.meta.url));
-/** What is told, and how the fixture calls it. */
+/** The display name of each exporter, and the fixture's argument for it. */
 const EXPORTERS = [
   ['NetFlow v9 of softflowd', '9'],
   ['IPFIX of softflowd', '10'],
   ['sFlow of pmacct', 'sflow'],
 ] as const;
-/** After its end, and the time that flows wait, what has not come is lost. */
+/** Flows count as lost if they are still missing this long after the exporter has exited and `waitS` has passed. */
 const PATIENCE_MS = 10_000;
 
 const measure = async (name: string, version: string, rate: number, seconds: number) => {
@@ -61,7 +61,7 @@ const measure = async (name: string, version: string, rate: number, seconds: num
     if (!isOver) reading.close();
     isOver = true;
   };
-  // A busy machine makes the exporter late, and loses nothing by that.
+  // The timeout starts at the exporter's exit, because a busy machine delays the exporter without losing flows.
   exporter.once('exit', () => setTimeout(close, source.waitS * 1000 + PATIENCE_MS).unref());
   let told = 0;
   while (told < rate * seconds && !isOver) told += (await reading.next()).batch.count;

@@ -1,6 +1,6 @@
 /**
- * Claim: four senders that flood one mailbox are held back: no more wait than the mailbox is deep, the receiver's timers
- * come in time, and each sender is served alike.
+ * Claim: backpressure holds back four senders that flood one mailbox. The queue never exceeds the mailbox's depth, the receiver's
+ * timers fire on time, and the senders are served equally.
  *
  *   node runtime bench flood [--rounds n] [-o json]
  */

@@ -14,7 +14,7 @@ import { type Figures, interleave } from './kit/rounds.ts';
 import { figure, type Measured } from './kit/rows.ts';
 
 const ACTORS = 20;
-/** The start and its garbage are over. */
+/** Long enough for startup to finish and its garbage to be collected. */
 const SETTLE_MS = 20_000;
 const SPAN_MS = 20_000;
 
@@ -25,7 +25,7 @@ const idle = async (): Promise<Figures> => {
     const failed = once(child, 'exit').then(([code]) => {
       throw new Error(`the idle system ended with ${code}`);
     });
-    failed.catch(() => {}); // it is ended below
+    failed.catch(() => {}); // the process is killed below
     await Promise.race([once(child.stdout, 'data'), failed]);
     await pause(SETTLE_MS);
     const before = cpuSeconds(`/proc/${child.pid}/stat`);

@@ -13,7 +13,7 @@ import { markdown } from './kit/markdown.ts';
 import { cpuSeconds, eachThread, residentMiB } from './kit/proc.ts';
 import { provenance } from './kit/provenance.ts';
 
-/** The start is over, its garbage collected. */
+/** Long enough for startup to finish and its garbage to be collected. */
 const SETTLE_MS = 20_000;
 const THREADS_SHOWN = 16;
 

@@ -41,7 +41,7 @@ const heapMib = (): number => {
 type Changes = Map<string, Uint8Array | null>;
 const producer = hex(crypto.sha256(EMPTY));
 
-/** Anomalies number `from` and the following ones; gives the keys of their nonces. */
+/** Adds one block of anomalies, numbered from `from`, and returns the keys of their nonces. */
 const addAnomalies = (changes: Changes, from: number, height: number, timeMs: number) => {
   const nonces: string[] = [];
   for (let n = from; n < from + BLOCK; n += 1) {
@@ -95,7 +95,7 @@ const fill = async (folder: string, anomalies: number): Promise<Filled> => {
   }
   const heap = heapMib() - before;
   await close?.();
-  // Read after the measurement: until then the ledger has to be in memory.
+  // Reading the ledger here keeps it from being garbage-collected before the measurement.
   return { heap, stateRoot: ledger.head.header.stateRoot };
 };
 

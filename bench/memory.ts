@@ -1,5 +1,5 @@
 /**
- * Claim: the memory of `npm start` over time. The local topology runs on a terminal with its synthetic traffic, and its resident
+ * Measures the memory of `npm start` over time. The local topology runs on a terminal with its synthetic traffic, and its resident
  * memory is printed every five minutes.
  *
  *   node bench/memory.ts [minutes]

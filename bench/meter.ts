@@ -1,6 +1,5 @@
 /**
- * Claim: packets a second through capture parser and flow meter on one thread, and with the
- * windows.
+ * Measures packets per second on one thread through the capture parser, the flow meter and the windows.
  *
  *   node bench/meter.ts [capture] [seconds]
  *

@@ -1,6 +1,6 @@
 /**
- * Claim: rows a second through the deployed model on one thread, in batches of 1,000 as they
- * travel. Run: `node bench/ml.ts [-o json]`.
+ * Measures rows per second through the deployed model on one thread, in batches of 1,000 as in a node.
+ * Run: `node bench/ml.ts [-o json]`.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,8 +1,8 @@
 /**
- * Claim: the source of a flood of whole connections is dropped by the victim's kernel within 1.5 s of its first packet, on
- * a machine that the flood, the flooded service and the whole pipeline share. Each node is flooded as soon as it is up,
- * while it still lays out its database and has compiled little of its code, and then, in service, by others. Where the time
- * goes is read from the trace of the packets that were decisive. Needs root, ip and nft.
+ * Claim: the victim's kernel drops the source of a connection flood within 1.5 s of its first packet, with the flood, the flooded
+ * service and the whole pipeline on one machine. Each node is first flooded right after startup, while it is still creating its
+ * database and has compiled little code, and then again from other sources. The time per stage is read from the trace of the
+ * packets that triggered the detection. Needs root, ip and nft.
  *
  *   node bench/packet-to-drop.ts [nodes] [--floods n] [-o json]
  */
@@ -22,7 +22,7 @@ import { medianOf } from './kit/rows.ts';
 exitOnSignals();
 
 const SERVICE = 80;
-/** Who is dropped stays dropped. */
+/** Long enough that no block expires during the run. */
 const TTL_S = 600;
 const SURE_MS = 2000;
 const LAST_MS = 60_000;
@@ -30,7 +30,7 @@ const LIMIT_MS = 1500;
 const FLOODS_MAX = 8;
 const NODES_MAX = 1000;
 
-/** What ends each stage: the first step of that kind at an actor of that name. */
+/** Each entry is [stage, actor, kind of step]. The stage ends at that actor's first step of that kind. */
 const STEPS = [
   ['read by telemetry', 'telemetry', 'read'],
   ['counted by features', 'ensemble', 'batch'],
@@ -43,17 +43,17 @@ const STEPS = [
   ['confirmed by the kernel', 'enforcer', 'enforced'],
 ] as const;
 
-/** Moments are ms since the first packet of the flood. */
+/** Times are in ms since the first packet of the flood. */
 type Flood = {
   readonly opened: number;
   readonly droppedMs: number;
-  /** When the last packet came of those that were decisive. */
+  /** When the last of the packets that triggered the detection arrived. */
   evidenceMs: number;
   readonly stepsMs: readonly number[];
 };
 type Seen = Flood & { readonly source: string; readonly beganUnixMs: number };
 
-/** Infinity for what the trace does not tell: what happened after a timer or a retry may belong to another one. */
+/** Returns the end time of each stage, or Infinity if the trace lacks it. Steps after a timer or a retry may belong to another trace. */
 const momentsOf = (spans: readonly Span[], beganUnixMs: number): number[] => {
   const since = spans.filter(({ startMs }) => startMs >= beganUnixMs);
   const enforced = since.find(({ kind }) => kind === 'enforced');
@@ -78,7 +78,7 @@ const flood = async ({ attacker, victim }: Scene, dataDir: string, k: number): P
   return { source, beganUnixMs, opened: opened!, droppedMs: droppedMs!, evidenceMs: 0, stepsMs };
 };
 
-/** The first anomaly that names a source says what it was judged by. */
+/** Takes each flood's `evidenceMs` from the first anomaly that names its source. */
 const withEvidence = (floods: readonly Seen[], dataDir: string): Flood[] => {
   const payloads = [...payloadsOf(dataDir).values()];
   return floods.map(({ source, beganUnixMs, ...rest }) => {
@@ -87,7 +87,7 @@ const withEvidence = (floods: readonly Seen[], dataDir: string): Flood[] => {
   });
 };
 
-/** One node, from its start to its end. */
+/** Starts a node, floods it `count` times, and stops it. */
 const floodNode = async (count: number): Promise<Flood[]> => {
   const folder = temporaryFolder('cybermesh-flood-');
   const world = await scene([SERVICE]);
@@ -113,7 +113,7 @@ const stagesOf = ({ evidenceMs, stepsMs, droppedMs }: Flood): number[] => [
 ];
 const STAGES = ['evidence on the wire', ...STEPS.map(([stage]) => stage), 'first dropped packet'];
 
-/** Median, least and most of those that are known, and how many are not. */
+/** Formats the median, minimum and maximum of the known values, and the number of unknown ones. */
 const spread = (all: readonly number[]): string => {
   const known = all.filter(Number.isFinite);
   if (known.length === 0) return '-';
@@ -161,5 +161,5 @@ const main = async (): Promise<void> => {
 };
 
 await main();
-// The agents in the namespaces hold the process otherwise.
+// The agents in the namespaces would otherwise keep the process alive.
 process.exit();

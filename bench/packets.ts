@@ -1,11 +1,11 @@
 /**
- * Claim: packets a second from a capture to the features of its 100,000 flows and to windows, on one thread, beside NFStream on
- * the same file.
+ * Measures packets per second on one thread, from a capture of 100,000 flows to features and windows, against NFStream on the
+ * same file.
  *
  *   node bench/packets.ts [flows] [rounds] [-o json]
  *
- * NFStream is measured where `NFSTREAM_PYTHON` (or `python3`) has it: `pip install nfstream` in a virtual environment. It has
- * one meter, its statistics and no dissection of protocols; it counts no windows. Of several rounds the median counts.
+ * NFStream is measured if `NFSTREAM_PYTHON` (or `python3`) has it: `pip install nfstream` in a virtual environment. It runs with
+ * one meter, statistics on and protocol dissection off, and computes no windows. The median round is reported.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -38,7 +38,7 @@ type Pass = {
 
 const nothing = (): void => undefined;
 
-/** File, parser, flow meter and windows, as telemetry and features run them in a node: from its bundle. */
+/** Runs the file through the parser, flow meter and windows, with the bundled code that telemetry and features use in a node. */
 const ours = (capture: string): Pass => {
   let flows = 0;
   const fx = {
@@ -91,7 +91,7 @@ if __name__ == '__main__':
     print(json.dumps(dict(packets=packets, flows=flows, seconds=seconds, processorSeconds=processor() - before)))
 `;
 
-/** undefined where it is not installed. */
+/** Returns undefined if NFStream is not installed. */
 const nfstreamOf = (folder: string): ((capture: string) => Pass) | undefined => {
   const python = process.env.NFSTREAM_PYTHON ?? 'python3';
   try {

@@ -1,10 +1,10 @@
 /**
- * Claim: a flood from another machine takes no more memory than it was granted, and the actors of this one are served as
- * before. Both nodes run on this machine, so they share its processors, which two machines do not. One baseline is therefore
- * the same node beside processes that take as much processor time as the flood does on both nodes, and send nothing.
+ * Claim: a flood from another machine uses no more memory than it was granted, and local actors are served as before. Both nodes
+ * run on this machine and share its cores, unlike two real machines. One baseline is therefore the same node next to processes
+ * that use as much CPU time as the flood does on both nodes, and send nothing.
  *
- * Questions come a millisecond apart, as a service gets them, and one right after the other. For the second kind both threads
- * keep a processor each and look out for messages, as long as no other thread of their node has work.
+ * Asks are made either a millisecond apart, as a service gets them, or back to back. In the second case both threads spin on a
+ * core each while they wait for messages, as long as no other thread of their node has work.
  *
  *   node runtime bench remote-flood [--rounds n] [-o json]
  */
@@ -26,9 +26,9 @@ import { type Figures, interleave } from './kit/rounds.ts';
 import { compared, figure, type Measured, type Target } from './kit/rows.ts';
 
 const MIB = 2 ** 20;
-/** The flood is under way, and what it needs has been allocated. */
+/** After this many messages the flood is steady and its memory has been allocated. */
 const FLOODED = 200_000;
-/** The flood keeps about as many threads at work. */
+/** Roughly the number of threads that the flood keeps busy. */
 const BURNERS = 2;
 const LONG_S = 3600;
 const REST_MS = 1;
@@ -44,7 +44,7 @@ const nodeOf = async (dataDir: string, name: string) => {
   return { address: `/ip4/127.0.0.1/tcp/${await freePort()}`, key: hex(publicKey) };
 };
 
-/** One actor asks another one; how long that takes, and how much the process grows meanwhile. */
+/** Measures the latency of asks between two local actors, and the process's memory growth during them. */
 const served = async (home: System, pace: Pace): Promise<Figures> => {
   const before = process.memoryUsage.rss();
   const module = new URL('./fixtures/asker.ts', import.meta.url);
@@ -61,8 +61,8 @@ const served = async (home: System, pace: Pace): Promise<Figures> => {
 
 type Beside = 'nobody' | 'flood' | 'load';
 /**
- * Processors that this node and the others have taken in the last round of paced questions. Questions in a row would not show what
- * the flood takes: they keep two cores nearly busy with it or without it.
+ * Cores used by this node and the other processes in the last round of paced asks. Back-to-back asks would hide the flood's cost,
+ * because they keep two cores nearly busy with or without it.
  */
 const takes = { nobody: 0, flood: 0, load: 0 };
 

@@ -1,7 +1,7 @@
 /**
- * Claim: messages and questions of 64 bytes between actors of two processes of one machine, through the whole API, against Erlang
- * distribution and NATS. Erlang's processes run on the threads that read its sockets, as actors beside the network do. With threads
- * of their own, four threads take turns on this machine.
+ * Measures 64-byte tells and asks between actors in two processes on one machine, through the whole API, against Erlang
+ * distribution and NATS. Erlang's processes run on the threads that read its sockets, like actors placed on our network thread.
+ * When the actors have their own threads, four threads take turns on this machine.
  *
  *   node runtime bench remote [--rounds n] [-o json]
  */
@@ -20,7 +20,7 @@ import { betweenTwo } from './kit/processes.ts';
 import { type Figures, interleave, type Party } from './kit/rounds.ts';
 import { compared, figure, type Measured } from './kit/rows.ts';
 
-/** Some seconds for each: within the first one, whoever compiles as it runs compiles for as long as it sends. */
+/** Enough for several seconds per party. In the first second, a JIT runtime spends as much time compiling as sending. */
 const TOLD = 1 << 20;
 const WARM = TOLD / 4;
 const ASKS = 1 << 16;
@@ -62,7 +62,7 @@ const told = (name: string, perStep: number, thread: Given['thread']): Party => 
   },
 });
 
-/** As all others do, it warms up with a quarter of what is measured then. */
+/** Like the baselines, it warms up with a quarter of the measured count. */
 const asked = (name: string, thread: Given['thread'], open = 1, asks = ASKS): Party => ({
   name,
   measure: () => ours({ sender: 'caller', thread, config: { asks, warm: asks / 4, open } }),

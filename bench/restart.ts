@@ -1,13 +1,13 @@
 /**
- * Claim: an actor whose handler throws is back within 100 us on its thread, one whose thread dies within 5 ms on a spare
- * thread, and cold (nobody has loaded its module) within 1.2 times the start of a bare worker, because a system keeps one
- * thread booted that knows no actor yet. Beside it the same where none is kept (`spares: 0`).
+ * Claim: an actor whose handler throws restarts within 100 us on its thread. One whose thread dies restarts within 5 ms on a
+ * spare thread. A cold restart (module not yet loaded) takes at most 1.2 times the start of a bare worker, because a system keeps
+ * one booted thread without any actor. The same is also measured without that thread (`spares: 0`).
  *
  *   node bench/restart.ts [--rounds n] [-o json]
  *
- * Away is from the throw, or from the order to terminate, until the next incarnation has a message in hand. The baselines run
- * in the same rounds: a worker that says 'up' and nothing else, the same after importing the actor's own module (with what
- * it needs: zod), and a bare worker that is terminated and started again.
+ * Downtime runs from the throw, or from the order to terminate, until the next incarnation receives a message. The baselines run
+ * in the same rounds: a worker that only posts 'up', the same after importing the actor's module (and its dependency zod), and a
+ * bare worker that is terminated and started again.
  */
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ import { benchMain } from './kit/main.ts';
 import { compared, figure, type Measured } from './kit/rows.ts';
 
 const FALLS_A_ROUND = 50;
-/** Between two disturbances, so that each begins from rest. */
+/** The pause between measurements, so that each starts on an idle system. */
 const REST_MS = 150;
 const DEADLINE_MS = 30_000;
 
@@ -49,7 +49,7 @@ type Bench = {
   readonly system: System;
   /** Sends to the prodder. */
   readonly prod: (message: object) => void;
-  /** The next value of this fact of the phoenix. */
+  /** Resolves with the next value that the phoenix signals for this fact. */
   readonly next: (name: string) => Promise<number>;
   readonly end: () => Promise<void>;
 };
@@ -108,7 +108,7 @@ const open = async (folder: string, given: Partial<SystemSpec>): Promise<Bench> 
 };
 
 let falls = 0;
-/** Microseconds between a throw and the same message in the hands of the next incarnation. */
+/** Microseconds from a throw until the next incarnation receives the same message. */
 const fall = (bench: Bench): Promise<number> => {
   const away = bench.next('away');
   bench.prod({ kind: 'fall', n: ++falls });
@@ -223,7 +223,7 @@ const measure = async (rounds: number, folder: string): Promise<Series> => {
   return series;
 };
 
-/** The cold restart may take 1.2 times its baseline: a ratio says how many times better. */
+/** The cold restart may take 1.2 times its baseline. The gate is the inverse, because ratios mean "times better". */
 const COLD_GATE = 1 / 1.2;
 
 const rowsOf = (s: Series): Measured[] => {

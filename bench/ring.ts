@@ -1,6 +1,5 @@
 /**
- * Claim: 64 tokens around a ring of six actors, a thread each and three a thread, against the same ring of message
- * ports.
+ * Measures 64 tokens circling a ring of six actors, with one or three actors per thread, against the same ring of message ports.
  *
  *   node runtime bench ring [--rounds n] [-o json]
  */
@@ -12,7 +11,7 @@ import { compared, type Measured } from './kit/rows.ts';
 
 const STATIONS = 6;
 const TOKENS = 64;
-/** Of each token; multiples of the stations. Timed for a second or two, when the code is compiled. */
+/** Hops per token, in multiples of the number of stations. The timed run takes a second or two, after the warm-up has compiled the code. */
 const APART = { warm: 48_000, timed: 60_000 };
 const TOGETHER = { warm: 240_000, timed: 480_000 };
 const POSTED = { warm: 6_000, timed: 24_000 };

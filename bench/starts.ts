@@ -1,13 +1,12 @@
 /**
- * Claim: a node decides within seconds of its start, and what only reads comes up behind that. A first start of a data folder
- * makes keys, genesis and database; until the first committed block it costs hardly more than a later one.
+ * Claim: a node commits blocks within seconds of its start, and its read-only services come up afterwards. The first start in a
+ * data folder creates keys, genesis and database, yet costs hardly more than a later one up to the first committed block.
  *
  *   node runtime bench starts [--rounds n] [-o json]
  *   BESIDE=<folder of another checkout> node runtime bench starts        # that one is the baseline, in the same rounds
  *
- * The local topology with its made-up traffic. Processor time is user and system of the process with all of its threads, from
- * /proc; what stands by a thread is called as its first actor. What is on the screen is read from a terminal (script of
- * util-linux).
+ * Runs the local topology with synthetic traffic. CPU time is user plus system time of all threads, from /proc. Each thread is
+ * named after its first actor. The screen is read from a pseudo-terminal (util-linux's `script`).
  */
 import path from 'node:path';
 import { ownPorts } from '#test/kit/node/local-node.ts';
@@ -18,12 +17,12 @@ import { type Figures, interleave, type Measurements, type Party } from './kit/r
 import { compared, figure, type Measured } from './kit/rows.ts';
 import { watchScreen } from './kit/screen.ts';
 
-/** A second state root of a validator: the first one is that of the genesis. */
+/** Matches a validator's second state root. The first is that of the genesis. */
 const COMMITTED =
   /"actor":"(v\d\.executor)"[^\n]*"msg":"state_root (\w+)"[\s\S]*"actor":"\1"[^\n]*"msg":"state_root (?!\2)/;
 const PROJECTING = /"msg":"SQL projection open"/;
 const LISTENING = /"msg":"the API listens"/;
-/** Threads that have less than that are left out. */
+/** Threads that use less CPU time than this are left out. */
 const WORTH_MS = 50;
 const RESTING_MS = 10_000;
 
@@ -44,7 +43,7 @@ const ended = async (node: Running): Promise<number> => {
   return performance.now() - beganMs;
 };
 
-/** Until the first committed block, and on until everything rests. */
+/** Measures the time to the first committed block, then the memory once the node has settled, and the time to stop. */
 const measureStart = async (
   root: string,
   caches: string,

@@ -1,7 +1,6 @@
 /**
- * How fast a table of flows is read, and with how much memory: `node bench/table.ts [rows]`, 2.5 million unless said
- * otherwise, of 82 columns each. Starts a PostgreSQL of its own; reads with telemetry's own source, in a process
- * that does nothing else.
+ * Measures the speed and memory use of reading a flow table: `node bench/table.ts [rows]`, by default 2.5 million rows of 82
+ * columns. Starts its own PostgreSQL, and reads with telemetry's real source in a process that does nothing else.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';

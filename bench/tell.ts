@@ -1,7 +1,6 @@
 /**
- * Claim: a message of 64 bytes from an actor to one on another thread, through the whole API (core.step, envelope, trace
- * context), against what else there is: postMessage, arrays of 64 by postMessage, Erlang/OTP, Comlink, Piscina, and
- * the actor libraries of npm.
+ * Measures 64-byte messages between actors on two threads, through the whole API (core.step, envelope, trace context). The
+ * baselines are postMessage, postMessage with arrays of 64, Erlang/OTP, Comlink, Piscina, and npm's actor libraries.
  *
  *   node runtime bench tell [--rounds n] [-o json] [--against postMessage|erlang|libraries ...]
  */
@@ -13,7 +12,7 @@ import { benchMain, type Options } from './kit/main.ts';
 import { interleave, type Party } from './kit/rounds.ts';
 import { compared, type Measured, type Target } from './kit/rows.ts';
 
-/** Each is timed for a second or two, when its code is compiled: as in a system that runs for longer than this. */
+/** Message counts that take each party a second or two. Timing starts once the code is compiled, as in a long-running system. */
 const OURS = 20 << 20;
 const POSTED = { warm: 1 << 18, timed: 1 << 20 };
 const ERLANG = 8_000_000;

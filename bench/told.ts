@@ -1,7 +1,7 @@
 /**
- * What it costs to tell a detection: from the signer over the bus and four validators to the agent, feedback and SQL, of the
- * local topology. Nothing else happens in the node. Detections that are told together share blocks, so each number of them is
- * measured for itself: the next ones are told when all four chains have the last ones and their evidence.
+ * Measures the cost of publishing a detection in an otherwise idle local topology: from the signer through the bus and four
+ * validators to the agent, feedback and SQL. Detections sent together share blocks, so each batch size is measured separately.
+ * The next batch is sent once all four chains hold the previous one and its evidence.
  *
  *   node bench/told.ts [rounds] [-o json]
  */
@@ -20,16 +20,16 @@ import { threadCpuUs } from './kit/proc.ts';
 import { provenance } from './kit/provenance.ts';
 
 const TOGETHER = [1, 3];
-/** Until most of the code is compiled. */
+/** Enough for most of the code to be compiled. */
 const WARM_UP = { together: 40, rounds: 12 };
 const LOOK_MS = 25;
-/** It tells and looks: a part of this program, not of a node. */
+/** This thread sends and polls for the benchmark, so its time does not count as the node's. */
 const OWN_THREAD = 'MainThread';
 
 type Cost = {
   readonly together: number;
   readonly blocksARound: number;
-  /** Of a detection, by thread. */
+  /** CPU time per detection, by thread name. */
   readonly ms: ReadonlyMap<string, number>;
 };
 
@@ -47,7 +47,7 @@ const committed = (dataDir: string, validator: string): number => {
 };
 
 let told = 0;
-/** Each is of another host. */
+/** Sends `together` detections, each about a different host, and waits until all validators have committed them. */
 const tell = async ({ system, dataDir }: LocalNode, together: number): Promise<void> => {
   for (let k = 0; k < together; k += 1) {
     told += 1;
@@ -112,5 +112,5 @@ const main = async (): Promise<void> => {
 };
 
 await main();
-// A pool of the tests' kit holds the process otherwise.
+// A pool in the test kit would otherwise keep the process alive.
 process.exit();

@@ -1,8 +1,7 @@
 /**
- * Claim: a trace context that travels with every message costs at most 10 %, recorded spans at most 50 %. The same
- * tells with no context, with it, with a sixteenth of all traces recorded, and with all of them. The cost is processor
- * time of all threads, which others on the machine change less than the rate, beside no context in the same round; nobody
- * spins.
+ * Claim: carrying a trace context with every message costs at most 10 %, and recording spans at most 50 %. The same tells run
+ * without a context, with one, with 1 in 16 traces recorded, and with all recorded. The cost is the CPU time of all threads,
+ * relative to no context in the same round, because other load affects that less than the rate. Spinning is off.
  *
  *   node runtime bench trace [--rounds n] [-o json]
  */

@@ -1,13 +1,12 @@
 /**
- * Claim: each denial of service among the labelled flows of Wednesday ends as committed anomalies, with the ml engine
- * on a model that never saw its class. One run of the whole node for each model; what the engines say of each flow is
- * `bench/detection/flows.ts`.
+ * Claim: each denial of service in Wednesday's labelled flows leads to committed anomalies, with an ml model that was trained
+ * without that class. The whole node runs once per model. For the engines' verdicts on each flow, see `bench/detection/flows.ts`.
  *
  *   node bench/wednesday.ts [-o json]
  *
- * An anomaly counts for a class when one of its ends took part in flows of that class and what it saw last lies within
- * their time; where it counts for none, it is a false alert. One attacker on one target is one incident that grows: its
- * further anomalies count, too, each for the class of its own time.
+ * An anomaly counts for a class if its source or destination took part in flows of that class and its `last_seen_ms` lies within
+ * their time span. If it counts for none, it is a false alert. One attacker on one target is one growing incident. Its later
+ * anomalies also count, each for the class that was active at its time.
  */
 
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';

@@ -1,5 +1,5 @@
-%% One process tells another on the other scheduler, at most 1,024 messages under way: what a bounded mailbox gives.
-%% A message is a tuple with a number and a heap binary of 64 bytes, which is copied. Prints messages a second.
+%% One process sends to another on a second scheduler, with at most 1,024 messages in flight, like a bounded mailbox.
+%% A message is a tuple with a number and a heap binary of 64 bytes, which is copied. Prints messages per second.
 -module(bounded).
 -export([main/1]).
 

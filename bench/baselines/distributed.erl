@@ -1,5 +1,5 @@
-%% Two nodes of Erlang. `sink` receives; the other one tells it messages of 64 bytes, at most 4,096 under way, or asks it
-%% one question of that size after the other. Prints `timed` when it has warmed up, and then the figures.
+%% Two Erlang nodes. `sink` receives; the other sends it 64-byte messages, at most 4,096 in flight, or makes sequential requests
+%% of that size. Prints `timed` after the warm-up, and then the results.
 -module(distributed).
 -export([sink/0, tell/1, ask/1]).
 
@@ -33,7 +33,7 @@ tell([Sink, Count]) ->
     Took = erlang:monotonic_time(nanosecond) - Began,
     io:format("{\"rate\":~w}~n", [round(N * 1.0e9 / Took)]).
 
-%% Whoever has sent half a window asks for it back, and goes on with the other half.
+%% After half a window the sender asks for that credit back, and continues with the other half.
 send(_, _, N, 0) when N =< 0 -> ok;
 send(To, M, N, 0) -> receive {credit, K} -> send(To, M, N, K) end;
 send(To, M, N, 1) -> To ! M, To ! {credit, self(), ?WINDOW div 2}, send(To, M, N - 1, 0);

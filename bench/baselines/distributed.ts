@@ -10,7 +10,7 @@ import type { Between } from './nats.ts';
 
 const LOOPBACK = '127.0.0.1';
 
-/** Undefined where Erlang is not installed. */
+/** Returns undefined if Erlang is not installed. */
 export const openDistributed = async (): Promise<Between | undefined> => {
   const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-erlang-'));
   const remove = (): void => rmSync(folder, { recursive: true, force: true });

@@ -1,6 +1,6 @@
 /**
- * What an answer takes at least between two processes of Node on one machine: one sends 64 bytes, and the other one sends them back.
- * `echo.ts sink|ask <socket> <count> <way>` is either of them; the second prints `timed` when it has warmed up, and then the figures.
+ * Measures the minimum round-trip time between two Node processes on one machine, by echoing 64 bytes.
+ * `echo.ts sink|ask <socket> <count> <way>` runs either side. `ask` prints `timed` after the warm-up, and then the results.
  */
 import { randomUUID } from 'node:crypto';
 import { connect, createServer, type Socket } from 'node:net';
@@ -10,7 +10,7 @@ import { betweenTwo } from '../kit/processes.ts';
 import type { Figures } from '../kit/rounds.ts';
 import { quantile } from '../kit/rows.ts';
 
-/** `relayed` is the path of a question between actors on their own threads, without any runtime. */
+/** `relayed` adds the thread hand-offs of an ask between actors on their own threads, without using the runtime. */
 type Way = 'direct' | 'relayed';
 
 export const echoed = (count: number, way: Way): Promise<Figures> => {
@@ -66,7 +66,7 @@ if (!isMainThread) {
 } else if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   const [, , role, name, count, way] = process.argv;
   const relay = way === 'relayed' ? openRelay() : () => {};
-  const path = `\0${name}`; // of the kernel, as between the nodes of a program (runtime/remote/door.ts)
+  const path = `\0${name}`; // an abstract socket, as between local nodes (runtime/remote/door.ts)
   if (role === 'sink') {
     const server = createServer((socket) =>
       socket.on('data', (data) => {

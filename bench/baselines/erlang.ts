@@ -1,4 +1,4 @@
-/** Erlang/OTP with a bounded mailbox, as Debian's erlang-base has it. */
+/** Baseline: Erlang/OTP from Debian's erlang-base, with a bounded mailbox. */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -24,7 +24,7 @@ const CALLS = 1 << 17;
 const TOLD = 1 << 19;
 const SERVED = new URL('./served.ts', import.meta.url);
 
-/** The folder with their node_modules. */
+/** Installs the libraries unless they are cached, and returns the folder that holds their node_modules. */
 export const install = async (): Promise<string> => {
   const lock = readFileSync(path.join(MANIFESTS, 'package-lock.json'));
   const hash = createHash('sha256').update(lock).digest('hex').slice(0, 12);
@@ -53,7 +53,7 @@ const library = (name: string, folder: string): Party => ({
   },
 });
 
-/** `call` answered, 512 at a time. */
+/** Returns completed calls per second, with calls made in batches of 512. */
 const rateOf = async (call: (n: number) => Promise<unknown>): Promise<number> => {
   const round = async (calls: number): Promise<void> => {
     for (let n = 0; n < calls; n += WINDOW) {
@@ -95,7 +95,7 @@ const piscina: Party = {
   },
 };
 
-/** Those that there are; `note` hears which are not, and why. */
+/** Returns the available libraries. The others are reported to `note`, with the reason. */
 export const libraries = async (note: (text: string) => void): Promise<readonly Party[]> => {
   const here = [comlink, piscina];
   note('tell: actor-ts is not in the npm registry, left out');

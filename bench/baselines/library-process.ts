@@ -1,13 +1,13 @@
 /**
- * One of npm's actor libraries telling messages of 64 bytes, in a process of its own: `library-process.ts <library>
- * <folder with node_modules> <messages>`. Prints how many a second were read. At most 512 are under way.
+ * Sends 64-byte messages with one of npm's actor libraries, at most 512 in flight, and prints the messages received per second.
+ * Runs as a separate process: `library-process.ts <library> <folder with node_modules> <messages>`.
  */
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { tick } from '../fixtures/protocol.ts';
 
 type Tick = ReturnType<typeof tick>;
-/** Tells one message; asks how many have been read. */
+/** `tell` sends one message, and `read` returns how many have been received. */
 type Told = { readonly tell: (message: Tick) => void; readonly read: () => Promise<number> };
 
 const WINDOW = 512;
@@ -84,6 +84,6 @@ const round = async (messages: number): Promise<void> => {
 await round(Number(count) >> 2);
 const beganMs = performance.now();
 await round(Number(count));
-// The last line: comedy's logger writes there, too.
+// The result goes on the last line, because comedy's logger also writes to stdout.
 console.log(`\n${Number(count) / ((performance.now() - beganMs) / 1000)}`);
 process.exit(0);

@@ -6,13 +6,13 @@ import { betweenTwo, ended, started } from '../kit/processes.ts';
 import type { Figures } from '../kit/rounds.ts';
 import { install } from './libraries.ts';
 
-/** What two processes can be measured by: messages told, or questions one after the other. */
+/** A two-process baseline. It measures one-way messages (`tell`) or sequential requests (`ask`). */
 export type Between = {
   measure(what: 'tell' | 'ask', count: number): Promise<Figures>;
   close(): Promise<void>;
 };
 
-/** Undefined where the server is not installed. */
+/** Returns undefined if nats-server is not installed. */
 export const openNats = async (): Promise<Between | undefined> => {
   try {
     execFileSync('nats-server', ['--version'], { stdio: 'ignore' });

@@ -1,4 +1,4 @@
-/** The receiving end of postMessage: reads every message, acknowledges them by the half window, answers calls. */
+/** The postMessage receiver. It reads every message, acknowledges each half window, and answers calls. */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import type { Job, made } from '../fixtures/protocol.ts';
 

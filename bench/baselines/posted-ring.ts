@@ -28,6 +28,6 @@ stations.forEach(({ receives, sends }, place) => {
     const seconds = (performance.now() - beganMs) / 1000;
     parentPort!.postMessage({ rate: (tokens * hops.timed) / seconds });
   });
-  // When every worker is up.
+  // The delay gives all workers time to start.
   if (leads && place === 0) setTimeout(() => all(hops.warm - 1), START_MS);
 });

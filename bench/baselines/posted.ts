@@ -1,6 +1,6 @@
 /**
- * The same work through postMessage: a sender on this thread, a receiver on a worker, at most 1,024 messages under way,
- * as a bounded mailbox has it.
+ * The postMessage baseline: a sender on this thread and a receiver on a worker, with at most 1,024 messages in flight, like a
+ * bounded mailbox.
  */
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import { type Job, made } from '../fixtures/protocol.ts';
@@ -74,7 +74,7 @@ export const postedAsk = ({
   pauseMs,
 }: {
   readonly asks: number;
-  /** Asked at once, before the others, and so many after pauses. */
+  /** The warm-up makes `warm` asks back to back, then `rests` asks with a pause before each. */
   readonly warm: number;
   readonly rests: number;
   readonly pauseMs: number;

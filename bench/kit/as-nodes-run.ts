@@ -1,6 +1,6 @@
 /**
- * Modules as nodes run them: from the bundle of the sources. V8 reads what one module imports from another again at each use, so
- * code whose parts lie in many files is slower from the sources, by a tenth and more where it does little else than to count.
+ * Loads modules from the bundle, as nodes do. V8 reloads an imported binding at each use, so code spread over many files runs
+ * slower unbundled: by 10 % or more if it does little besides counting.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -10,9 +10,9 @@ import { bundleFolder } from '#runtime/bundle/folder.js';
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const MAKE = fileURLToPath(new URL('../../runtime/bundle/make.ts', import.meta.url));
 
-/** By the name of its source: the file of the bundle that has it, and what it exports. */
+/** Maps each source path to the bundle file that contains it and to its exports. */
 type Contents = { readonly [source: string]: readonly [file: string, exported: readonly string[]] };
-/** Each module of the bundle enters itself there once it has been loaded. */
+/** Each bundled module registers itself in this map when it is loaded. */
 type Modules = ReadonlyMap<string, unknown>;
 const MODULES = Symbol.for('cybermesh.modules');
 

@@ -1,10 +1,10 @@
 /**
- * Flows in a capture, counted over what tshark reads, without a line of our own parser or meter.
+ * Counts the flows in a capture from tshark's output, independently of our own parser and meter.
  *
- * The definition: packets of one protocol between the same two ends (address and port; ICMP and the rest: address) are
- * one flow, in either direction. It ends 120 s after its first packet; when it is silent for 120 s; for ICMP with
- * another type and code; where time goes back by more than 1 s. TCP: after RST, or FIN both ways and an ACK, a SYN
- * begins the next one, and so does anything after 5 s of silence.
+ * A flow is the packets of one protocol between two endpoints, in either direction. An endpoint is an address and port for TCP
+ * and UDP, and otherwise an address. A flow ends 120 s after its first packet, after 120 s of silence, when both ICMP type and
+ * code change, or when time goes back by more than 1 s. Once TCP has closed (RST, or FIN both ways and an ACK), a SYN starts a
+ * new flow, and so does any packet after 5 s of silence.
  */
 import { conversationsIn, fieldsOf, framesIn } from '#test/kit/traffic/tshark.ts';
 
@@ -45,7 +45,7 @@ type Packet = {
   readonly icmp: readonly [string, string];
 };
 
-/** Why a flow begins although its ends have been seen before. */
+/** Reasons for starting a new flow between endpoints that were seen before. */
 export const SPLITS = ['timeout', 'late', 'closed', 'icmp', 'time'] as const;
 export type Split = (typeof SPLITS)[number];
 
@@ -56,7 +56,7 @@ export type FlowCount = {
   /** TCP and UDP, as tshark counts them (its own rules of reuse, no timeout). */
   readonly conversations: number;
   readonly flows: number;
-  /** Of the flows: neither TCP nor UDP. */
+  /** The number of flows that are neither TCP nor UDP. */
   readonly others: number;
   readonly splits: { readonly [S in Split]: number };
 };
@@ -110,12 +110,12 @@ type Flow = {
   ended: boolean;
 };
 
-/** Flows by their ends; those of each map in the order of their last packets. */
+/** Flows keyed by their endpoints, ordered by their last packet. */
 type Flows = Map<string, Flow>;
 type Table = {
   readonly open: Flows;
   readonly ended: Flows;
-  /** Why those that are gone have gone. */
+  /** Why each expired flow was removed. */
   readonly gone: Map<string, Split>;
 };
 

@@ -19,11 +19,11 @@ export const benchActor = (
   return actor(name, module, { actor: file, config, mailbox, ...given });
 };
 
-/** Where a fixture lies, for those who start it otherwise. */
+/** Returns the path of a fixture, for running it as a separate process. */
 export const fixtureFile = (file: string): string =>
   fileURLToPath(new URL(`../fixtures/${file}`, import.meta.url));
 
-/** Told by the source before its clock starts, until both ends are compiled; counted in what a run costs. */
+/** Messages sent before timing starts, so that the code of both ends is compiled. `tellCost` includes them. */
 const WARM = 1 << 22;
 
 /** Nanoseconds of processor time, of all threads, that a message from one thread to another costs. */

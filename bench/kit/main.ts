@@ -1,4 +1,4 @@
-/** What every benchmark of the kernel shares: its options, and how its rows are printed. */
+/** Option parsing and result printing, shared by the runtime's benchmarks. */
 import { loadavg } from 'node:os';
 import { argumentsOf } from './arguments.ts';
 import { provenance } from './provenance.ts';
@@ -6,15 +6,15 @@ import { type Measured, table } from './rows.ts';
 
 export type Options = {
   readonly rounds: number;
-  /** Whom it is measured beside: those that were asked for, or else all of its baselines. */
+  /** The baselines to compare with: those given with `--against`, or else all. */
   readonly against: readonly string[];
   /** Says on standard error what was left out, and why. */
   readonly note: (text: string) => void;
 };
 
 /**
- * Runs a benchmark as a program: `[--rounds n] [-o json]`. Exits with 1 when a gate is missed, so that a
- * script can tell. Where it names `baselines`, `--against name` measures it beside some of them alone.
+ * Runs a benchmark as a program: `[--rounds n] [-o json]`. Exits with 1 if a gate (a required target) is missed, so that scripts
+ * can detect it. If there are `baselines`, `--against name` selects among them.
  */
 export const benchMain = async (
   run: (options: Options) => Promise<readonly Measured[]>,

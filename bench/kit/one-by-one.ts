@@ -1,4 +1,4 @@
-/** What a firewall takes when every rule is a process of its own: the baseline of bench/enforce*.ts. */
+/** The baseline of bench/enforce*.ts: adds firewall rules by starting one process per rule. */
 import { execFileSync } from 'node:child_process';
 
 const RULES = 100;
@@ -12,7 +12,7 @@ const WAYS: readonly (readonly [name: string, rule: (address: string) => readonl
   ['iptables', (address) => ['iptables', '-A', 'INPUT', '-s', address, '-j', 'DROP']],
 ];
 
-/** Rules a second, by program, in a namespace that is thrown away afterwards. */
+/** Returns rules per second for each program. The rules are left behind, so `netns` must be a throwaway namespace. */
 export const oneByOne = (netns: string): readonly (readonly [name: string, rate: number])[] => {
   const chain = 'add chain inet one input { type filter hook input priority 0; }';
   inside(netns, ['nft', `add table inet one; ${chain}`]);

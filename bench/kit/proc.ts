@@ -1,4 +1,4 @@
-/** What Linux says of a process or thread. */
+/** Reads statistics of processes and threads from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /** USER_HZ: fixed at 100 for what Linux shows to programs. */
@@ -11,14 +11,14 @@ export const cpuSeconds = (file: string): number => {
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 };
 
-/** Of all children of this process that have ended. */
+/** CPU seconds used by all child processes that have exited. */
 export const childrenCpuSeconds = (): number => {
   const text = readFileSync('/proc/self/stat', 'utf8');
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[13]) + Number(fields[14])) / TICKS_PER_SECOND;
 };
 
-/** Reads something of each thread of a process; what has ended meanwhile is left out. */
+/** Calls `read` for each thread of a process, skipping threads that exit in the meantime. */
 export const eachThread = (
   pid: number,
   read: (folder: string, name: string, id: string) => void,
@@ -34,7 +34,7 @@ export const eachThread = (
   }
 };
 
-/** Processor microseconds of each thread of a process, by its name, and of its children by `child`; threads of one name together. */
+/** Returns a process's CPU time in microseconds, summed by thread name. Child processes are summed under `child`. */
 export const threadCpuUs = (pid: number, into = new Map<string, number>(), as?: string) => {
   eachThread(pid, (folder, comm) => {
     const name = as ?? comm;

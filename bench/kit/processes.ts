@@ -1,4 +1,4 @@
-/** Two processes that speak with each other over the loopback interface: one sends, and says what it has measured. */
+/** Runs a sender process and a receiver process on this machine. The sender prints its measurements. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -25,9 +25,8 @@ export const ended = async (child: ChildProcess): Promise<void> => {
 };
 
 /**
- * What the sender prints after `timed`, and how many seconds of processor time all of them took meanwhile. `servers` stand
- * between the two, if anything does. The sender starts when the receiver
- * has said that it is ready.
+ * Returns the results that the sender prints after `timed`, and the CPU seconds that all processes used in between. `servers` are
+ * any brokers between the two. The sender is started once the receiver reports that it is ready.
  */
 export const betweenTwo = async (
   receiver: Program,

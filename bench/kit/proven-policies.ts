@@ -25,7 +25,7 @@ const TTL_S = 3600;
 
 export type Mix = {
   readonly name: string;
-  /** Elements of sets that one policy asks for. */
+  /** The number of firewall set elements per policy. */
   readonly elements: number;
   readonly tx: (k: number, tsMs: number) => Transaction;
 };
@@ -59,7 +59,7 @@ export const MIXES: readonly Mix[] = [
   },
 ];
 
-/** Without bounds that a benchmark would meet. */
+/** A genesis with limits too high for a benchmark to reach. */
 export const benchGenesis = (timeMs: number): Genesis => {
   const made = testGenesis({ policiesPerMinuteMax: 100_000, activePoliciesMax: 100_000 }, []);
   const producers = made.producers.map((one) => ({ ...one, quotaPerMinute: 100_000 }));
@@ -86,7 +86,7 @@ const blockOf = (chain: TestChain, txs: readonly Transaction[], first: number): 
       }),
     };
   });
-  // As dispatch does: they are due together.
+  // Sign them as one batch, as dispatch does with policies that are due together.
   return signControls('policy-update', events, keys.v1.sign, crypto).map((value, k) => {
     const { policyId, timestamp } = events[k]!;
     const place = { partition: 0, offset: first + k, timestampMs: timestamp * 1000 };

@@ -1,4 +1,4 @@
-/** Interleaved rounds: every side is measured once a round, one after the other, so that all meet the same machine. */
+/** Interleaved rounds: each round measures every party once, in turn, so that all see the same machine conditions. */
 
 export type Figures = { readonly [name: string]: number };
 
@@ -13,7 +13,7 @@ export type Measurements = {
   has(party: string): boolean;
 };
 
-/** `warm` rounds are run and forgotten. */
+/** The first `warm` rounds are an extra warm-up, and their results are discarded. */
 export const interleave = async (
   parties: readonly Party[],
   rounds: number,

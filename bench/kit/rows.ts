@@ -1,6 +1,6 @@
 /**
- * What a benchmark says: one row a figure. A ratio is always "how many times better than the baseline", whichever way
- * the unit counts, and its target is a ratio, too; a row without a baseline has its target in its own unit.
+ * Benchmark results, one row per figure. A ratio always means "times better than the baseline", whether higher or lower values
+ * are better. A row with a baseline has a ratio as its target; any other row has a target in its own unit.
  */
 import { markdown } from './markdown.ts';
 
@@ -11,7 +11,7 @@ export type Row = {
   readonly median: number;
   readonly min: number;
   readonly max: number;
-  /** Median of the other side, measured in the same run. */
+  /** The baseline's median, measured in the same run. */
   readonly baseline: number | null;
   readonly ratio: number | null;
   readonly target: number | null;
@@ -19,7 +19,7 @@ export type Row = {
 };
 
 export type Unit = 'msg/s' | 'us' | 'ms' | '%' | 'MiB' | 'count';
-/** Gate and, where there is one, stretch. */
+/** `gate` is the target that must be met. `stretch` is a more ambitious goal that may be missed. */
 export type Target = { readonly gate: number; readonly stretch?: number };
 export type Measured = { readonly row: Row; readonly stretch?: number };
 
@@ -43,7 +43,7 @@ const spread = (values: readonly number[]) => ({
 
 type What = { readonly bench: string; readonly name: string; readonly unit: Unit };
 
-/** A figure by itself; with a target it is to be at most that (at least, for a rate). */
+/** A row without a baseline. Its target is an upper limit, or a lower limit for a rate. */
 export const figure = (what: What, values: readonly number[], target?: Target): Measured => {
   const { median, min, max } = spread(values);
   const gate = target?.gate ?? null;
@@ -52,7 +52,7 @@ export const figure = (what: What, values: readonly number[], target?: Target): 
   return target?.stretch === undefined ? { row } : { row, stretch: target.stretch };
 };
 
-/** A figure beside a baseline of the same rounds; where that is not there, its gate is neither met nor missed. */
+/** A row compared with a baseline from the same rounds. If `others` is empty, the gate is neither met nor missed. */
 export const compared = (
   what: What,
   values: readonly number[],
@@ -77,7 +77,7 @@ const shown = (value: number | null): string => {
 
 const HEAD = ['bench', 'what', 'unit', 'median', 'min', 'max', 'baseline', 'x', 'gate', 'stretch'];
 
-/** The rows as a table in Markdown; `met` stands behind the gate and the stretch. */
+/** Formats the rows as a Markdown table, with `met` or `MISSED` after each gate and stretch goal. */
 export const table = (rows: readonly Measured[]): string => {
   const reached = (row: Row, limit: number): boolean => {
     const value = row.ratio ?? row.median;

@@ -1,9 +1,9 @@
-/** What a person sees of a start: a program on a terminal of its own, and when something new is on its screen. */
+/** Measures startup as a user sees it, by running a program in a pseudo-terminal and timing the screen updates. */
 import { stripVTControlCharacters } from 'node:util';
 import { launch, type Running, type RunOptions } from '#test/kit/node/processes.ts';
 import type { Figures } from './rounds.ts';
 
-/** The counts of the live status, below the names of the stages. */
+/** Matches the flow count in the live status, below the names of the stages. */
 const FLOWS = /flows +vectors[^\n]*\n *([\d,]+)/g;
 
 const quoted = (words: readonly string[]): string =>
@@ -12,7 +12,7 @@ const quoted = (words: readonly string[]): string =>
 export const onTerminal = (words: readonly string[], options: RunOptions): Running =>
   launch('script', ['-qfec', quoted(words), '/dev/null'], options);
 
-/** Until the first flow is shown, ms; and the longest time before that in which the screen stayed as it was. */
+/** Measures the time until the first flow is shown, and the longest gap between screen updates before that, in ms. */
 export const watchScreen = async (
   words: readonly string[],
   cwd: string,
