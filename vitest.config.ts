@@ -4,8 +4,8 @@ import { LongestFirst } from './test/kit/test-run/longest-first.ts';
 import { PATIENCE_MS } from './test/kit/test-run/patience.ts';
 
 /**
- * Tests on real firewalls, databases and disks, without a whole node: they wait more than they work, and what they
- * look at would be late beside whole nodes.
+ * Tests against real firewalls, databases and disks, without a whole node. They mostly wait, and running next to whole nodes
+ * would delay the events that they check.
  */
 const SERVICES = [
   'firewall/*',
@@ -15,7 +15,7 @@ const SERVICES = [
   '{kafka-faults,kafka-flows,redis-faults,lifecycle-redis,shared-nonces}',
 ].map((names) => `test/integration/${names}.test.ts`);
 
-/** Tests that compute, hardly wait and start few threads: single actors, detection, consensus in the simulator, pure functions. */
+/** CPU-bound tests that start few threads: single actors, detection, consensus in the simulator, pure functions. */
 const COMPUTING = [
   'actors/!(dashboard)/**/*',
   '{bench,config,docs,lab,mutants,proto,simulation,supervisors}/**/*',
@@ -23,12 +23,15 @@ const COMPUTING = [
   'integration/kubernetes/{agent,backend,faults,refusals,refused-writes,scale}',
 ].map((names) => `test/${names}.test.ts`);
 
-/** A process keeps the modules of all its files, which V8 would mark again and again. `setup.ts` takes the flag back. */
+/**
+ * A worker keeps the modules of all its test files, which V8's garbage collector would keep marking in a small heap. `setup.ts`
+ * resets the flag for new threads.
+ */
 const LARGE_HEAP = '--initial-old-space-size=512';
 
 /**
- * They make and drop large arrays, for each few of which V8 would mark the whole heap. The others do without these flags: where
- * any differs, V8 refuses the compiled code of Node in every new thread.
+ * The CPU-bound tests allocate large short-lived arrays, and V8 would mark the whole heap after every few. Other tests omit the
+ * extra flags, because V8 rejects Node's built-in code cache in every new thread if any flag differs.
  */
 const ROOMY_HEAP = [
   LARGE_HEAP,
@@ -36,7 +39,7 @@ const ROOMY_HEAP = [
   '--external-memory-accounted-in-global-limit',
 ];
 
-/** Where temporary files go, and that they go. */
+/** Creates the folders for temporary files, and removes them after the run. */
 const TEMPORARY = 'test/kit/test-run/temporary.ts';
 
 const COMMON = {
@@ -44,11 +47,11 @@ const COMMON = {
   execArgv: [LARGE_HEAP] as string[],
   globalSetup: TEMPORARY,
   setupFiles: ['test/kit/test-run/setup.ts'],
-  // Files import much the same: the processes that run them load each module once.
+  // Test files import mostly the same modules. Without isolation each worker loads them only once.
   isolate: false,
-  // Node runs our files as they are: in those that vite has rewritten each use of an import is a look-up.
+  // Let Node run our files directly, because vite's transform turns each use of an import into a property lookup.
   experimental: { viteModuleRunner: false, nodeLoader: false },
-  // Against what never ends, and no claim: a test takes its time on a slow or busy machine.
+  // These only guard against hangs, and are not performance targets. Tests can take long on a slow or busy machine.
   testTimeout: 900_000,
   hookTimeout: 900_000,
   expect: { poll: { timeout: PATIENCE_MS } },
@@ -59,7 +62,8 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     projects: [
       {
-        // Each process compiles the same code for speed, and needs a second core for that and for collecting garbage.
+        // One worker per two cores: each optimizes the same code again, and needs a second core for that and for garbage
+        // collection.
         test: {
           ...COMMON,
           name: 'computing',
@@ -75,19 +79,19 @@ export default defineConfig({
           include: ['test/*.test.ts', 'test/!(integration)/**/*.test.ts', ...SERVICES],
           exclude: COMPUTING,
           sequence: { groupOrder: 1 },
-          // Of five files three wait for something most of the time.
+          // Most of the time, three out of five files are waiting.
           maxWorkers: 5,
         },
       },
       {
-        // They start whole systems, on ports and in folders of their own, with patience: they keep two cores busy.
+        // These tests start whole systems, with their own ports and folders and long timeouts. They keep two cores busy.
         test: {
           ...COMMON,
           name: 'nodes',
           include: ['test/integration/**/*.test.ts'],
           exclude: [...SERVICES, ...COMPUTING],
           sequence: { groupOrder: 2 },
-          // Three whole systems at once keep each other waiting for longer than their deadlines on a slow machine.
+          // On a slow machine, three systems at once delay each other enough to miss their deadlines.
           maxWorkers: 2,
         },
       },

@@ -1,13 +1,13 @@
 /**
- * `npm test`: types, lint and every test; a summary whose last line is `N passed, N failed, N skipped`.
- * Arguments are handed to vitest. A file that fails beside others runs again alone; one that passes then has passed.
- * A skipped test is a failure where what it needs is there.
+ * `npm test` runs the type check, the linter and all tests. The last line of its summary is `N passed, N failed, N skipped`.
+ * Arguments are passed to vitest. A failed file is retried alone, and counts as passed if the retry passes. In CI, or as root
+ * with the data folder, a skipped test counts as failed if its requirements are met.
  */
 import { runChecks } from './kit/test-run/checks.ts';
 import { summarise } from './kit/test-run/summary.ts';
 import { runTests } from './kit/test-run/vitest.ts';
 
-/** Threads of the tests run the bundle of the sources where it has been made. */
+/** The bundle is built first, because the tests' threads load it if it exists. */
 const FIRST = [{ title: 'bundle', program: 'node', args: ['runtime/bundle/make.ts'] }];
 const BESIDE = [
   { title: 'typecheck', program: 'tsc', args: ['--noEmit', '--singleThreaded'] },
@@ -20,8 +20,8 @@ const BESIDE = [
 ];
 
 /**
- * Tests that only compute use the time in which the others wait. They need a vitest of their own for that, because one vitest runs
- * projects with different numbers of workers one after the other.
+ * CPU-bound tests run while the others wait. That takes a second vitest process, because one vitest runs projects with different
+ * numbers of workers one after the other.
  */
 const SHARDS = [['--project=computing'], ['--project=!computing']];
 

@@ -1,10 +1,10 @@
-/** Files that import each other in a circle: none of them can be read, tested or moved without all the others. */
+/** Finds import cycles. No file in a cycle can be read, tested or moved without all the others. */
 import { resolveImport, type Source } from './rules.ts';
 import { importsOf } from './source-scan.ts';
 
 type Graph = ReadonlyMap<string, readonly string[]>;
 
-/** Imports of types count: a circle of types is a circle for whoever reads. */
+/** Type imports count too, because such a cycle is just as hard to read. */
 const graphOf = (sources: readonly Source[]): Graph => {
   const files = new Set(sources.map((source) => source.path));
   return new Map(

@@ -1,8 +1,8 @@
-/** The rules of the house as functions: sources in, sentences about violations out. */
+/** The project's architecture rules. Each is a function that takes sources and returns a message per violation. */
 import path from 'node:path';
 import { codeOnly, functionsOf, importsOf } from './source-scan.ts';
 
-/** `path` counts from the root of the repository, with slashes. */
+/** `path` is relative to the root of the repository, with forward slashes. */
 export type Source = { readonly path: string; readonly text: string };
 
 export const LAYERS = ['proto', 'native', 'supervisors', 'runtime', 'actors'] as const;
@@ -20,11 +20,11 @@ export const resolveImport = (from: string, specifier: string): string | undefin
   return path.posix.normalize(path.posix.join(path.posix.dirname(from), specifier));
 };
 
-/** A page in a browser is a client of the API, and explains as the command line does. */
+/** Browser pages may import the API's client and views, and the explanations that they share with the command line. */
 const PAGE = /^actors\/\w+\/page\//;
 const FOR_PAGES = ['actors/api/client.ts', 'actors/api/views.ts', 'actors/ensemble/explain/'];
 
-/** A folder imports only what stands to its left; an actor of another one only its protocol.ts. */
+/** A layer imports only from itself and earlier `LAYERS`. From another actor, an actor imports only protocol.ts. */
 export const importDirection = (sources: readonly Source[]): string[] =>
   sources.flatMap((source) => {
     const layer = LAYERS.indexOf(folderOf(source.path) as (typeof LAYERS)[number]);
@@ -45,7 +45,7 @@ export const importDirection = (sources: readonly Source[]): string[] =>
     });
   });
 
-/** What a core does not do, with the words for it. */
+/** Patterns that are forbidden in a core, each with the text of its violation. */
 const IMPURE: readonly (readonly [RegExp, string])[] = [
   [/\b(?:await|async)\b/, 'waits'],
   [/\bDate\s*\.\s*now\b|\bnew\s+Date\s*\(\s*\)|\bperformance\s*\./, 'reads a clock'],
@@ -54,7 +54,7 @@ const IMPURE: readonly (readonly [RegExp, string])[] = [
   [/(?<![.\w])(?:process|console)\s*\.|(?<![.\w])fetch\s*\(|\bimport\s*\(/, 'touches the world'],
 ];
 
-/** Files that a core reaches within its actor and in proto/, itself included. */
+/** A core's file and its transitive imports within its actor and proto/. */
 const reach = (core: Source, files: ReadonlyMap<string, Source>): Source[] => {
   const seen = new Map<string, Source>([[core.path, core]]);
   for (const source of seen.values()) {
@@ -105,7 +105,7 @@ export const sizes = (sources: readonly Source[]): string[] =>
         ? [`${source.path} has ${lines} lines, at most ${FILE_LINES_MAX}`]
         : [];
     const isTest = source.path.startsWith('test/') && !source.path.startsWith('test/kit/');
-    // Those between the tags of a page are counted by the linter (biome.json).
+    // The linter checks the length of functions in .tsx files (biome.json).
     const isMarkup = source.path.endsWith('.tsx');
     const functions = isTest || isMarkup ? [] : functionsOf(source.text);
     return [
@@ -124,7 +124,7 @@ export const fileNames = (paths: readonly string[]): string[] =>
 
 const UNFINISHED = /\bTODO\b|\bFIXME\b|\bfor now\b|\bsimplified\b|(?<!no-)\bstub(?:s|bed)?\b/i;
 
-/** Product code is finished. */
+/** Product code has no markers of unfinished work. */
 export const finishedCode = (sources: readonly Source[]): string[] =>
   sources
     .filter((source) => (LAYERS as readonly string[]).includes(folderOf(source.path)))
@@ -136,7 +136,7 @@ export const finishedCode = (sources: readonly Source[]): string[] =>
         ),
     );
 
-/** Every actor has its protocol, its settings, its core and what binds them. */
+/** Every actor has a protocol.ts, a config.ts, a core.ts, and an actor.ts that binds them together. */
 export const actorFiles = (paths: readonly string[]): string[] => {
   const actors = new Set(paths.flatMap((file) => actorOf(file) ?? []));
   return [...actors].flatMap((actor) =>
@@ -149,7 +149,7 @@ export const actorFiles = (paths: readonly string[]): string[] => {
 
 const MACHINE = /(?<![\w.:/$}-])\/(?:home|root|Users|work|mnt)\/[\w.]/;
 
-/** Nothing in the repository knows where it lies on somebody's machine. */
+/** No file contains an absolute path that is specific to one machine. */
 export const machinePaths = (sources: readonly Source[]): string[] =>
   sources.flatMap((source) =>
     source.text
@@ -196,7 +196,7 @@ const packageOf = (specifier: string): string | undefined => {
   return specifier.startsWith('@') ? parts.slice(0, 2).join('/') : parts[0];
 };
 
-/** What product code imports from npm is a dependency of ours, and its reason stands in ARCHITECTURE.md. */
+/** Every npm package that product code imports is declared in package.json and justified in ARCHITECTURE.md. */
 export const dependencies = (
   sources: readonly Source[],
   declared: readonly string[],

@@ -1,4 +1,4 @@
-/** Reads TypeScript just well enough for the rules of the house: imports, functions, words outside of strings. */
+/** Parses just enough TypeScript for the architecture rules: imports, functions, and code outside strings. */
 import { stripTypeScriptTypes } from 'node:module';
 
 export type Import = {
@@ -39,7 +39,7 @@ const endOfRegex = (text: string, at: number): number => {
   return text.length;
 };
 
-/** Several rules read each source: what was found in a text is kept. */
+/** Memoizes `find` by text, because several rules scan each source. */
 const once = <Found>(find: (text: string) => Found): ((text: string) => Found) => {
   const known = new Map<string, Found>();
   return (text) => {
@@ -49,7 +49,7 @@ const once = <Found>(find: (text: string) => Found): ((text: string) => Found) =
   };
 };
 
-/** All else is code as it stands there. */
+/** The characters that need special handling. All others are copied unchanged. */
 const SPECIAL = /["'`/{}]/g;
 
 const blank = (text: string): string => text.replaceAll(/[^\n]/g, ' ');
@@ -119,7 +119,7 @@ export const importsOf = once((text: string): readonly Import[] => {
   const found: Import[] = [];
   const statement = /\b(import|export)\b([^;'"]*?)(?:\bfrom\b\s*)?(['"])([^'"\n]+)\3/g;
   for (const match of text.matchAll(statement)) {
-    // Only where the word stands in code, and no statement ends between it and the text.
+    // Skip keywords in comments and strings, and those whose statement ends before the quoted text.
     if (code.slice(match.index, match.index + match[1]!.length) !== match[1]) continue;
     const middle = match[2]!;
     const isImport =

@@ -1,23 +1,23 @@
-/** What is no test of vitest: programs that look at the sources. All of them run at once, and beside the tests. */
+/** Runs checks outside vitest, such as the type checker and the linter, in parallel with each other and with the tests. */
 import path from 'node:path';
 import { launch, ROOT } from '../node/processes.ts';
 
 export type Check = {
   readonly title: string;
-  /** In node_modules/.bin. */
+  /** The name of a program in node_modules/.bin. */
   readonly program: string;
   readonly args: readonly string[];
 };
 
 export type Checks = { readonly passed: number; readonly failed: readonly string[] };
 
-/** True when it ends with 0. It tells so when it ends, and all that the program said where that is not so. */
+/** Runs a check and returns whether it exited with 0. Prints a result line, and on failure the program's whole output. */
 export const isSound = async ({ title, program, args }: Check): Promise<boolean> => {
   const startedMs = performance.now();
   const command = path.join(ROOT, 'node_modules', '.bin', program);
-  // The type checker collects garbage less often so, which saves a fifth of its time for some more memory.
+  // Less frequent garbage collection saves the type checker a fifth of its time, at the cost of some memory.
   const env = { GOGC: '400', ...process.env };
-  // In the group of the terminal: Ctrl-C ends it with the tests.
+  // Stay in the terminal's process group, so that Ctrl-C stops the check along with the tests.
   const { code, stdout, stderr } = await launch(command, args, { group: false, env }).done;
   const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
   const said = code === 0 ? '' : `${stdout}${stderr}`;

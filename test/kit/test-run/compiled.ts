@@ -1,6 +1,6 @@
 /**
- * Where the processes of the tests keep compiled code, and sources without their types. It outlasts a run, so that the next one
- * compiles only what has changed: Node compares each entry with its source.
+ * Node's compile cache for test processes, with compiled code and type-stripped sources. It is kept between runs, so only changed
+ * files are compiled again. Node validates each entry against its source.
  */
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
@@ -10,7 +10,7 @@ const FOLDER = path.join(ROOT, 'node_modules', '.cache', 'cybermesh-tests');
 /** Node removes nothing, and each new bundle and each temporary program adds entries. */
 const ENTRIES_MAX = 20_000;
 
-/** Empties it when it has grown too large. */
+/** Returns the cache folder, after emptying it if it has grown too large. */
 export const compiledFolder = (folder = FOLDER, entriesMax = ENTRIES_MAX): string => {
   mkdirSync(folder, { recursive: true });
   if (readdirSync(folder, { recursive: true }).length > entriesMax) {

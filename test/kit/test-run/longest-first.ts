@@ -1,6 +1,6 @@
 /**
- * The order in which vitest starts test files. In a fresh checkout it knows no durations and goes by size: a file that takes
- * a minute then starts last, and one processor waits for it. What is known to take long starts first here.
+ * Makes vitest start the slowest test files first. In a fresh checkout it has no recorded durations and sorts by file size, so a
+ * one-minute file could start last and leave a core idle.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
@@ -8,8 +8,8 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { ROOT } from '../node/processes.ts';
 
 /**
- * What takes more than some fifteen seconds of a quiet machine with two processors: the longest first, and beside those that
- * compute some that mostly wait (firewalls, brokers).
+ * Files that take over about 15 s on an idle two-core machine, longest first. CPU-bound files are interleaved with those that
+ * mostly wait (firewalls, brokers).
  */
 const LONG = [
   'integration/firewall/packets',
@@ -42,7 +42,7 @@ const LONG = [
   'integration/persistence/outages',
   'integration/failing-disk',
   'lab/scenarios',
-  // Whole nodes: a group of their own.
+  // Tests of whole nodes, which run as a separate group.
   'integration/cluster',
   'integration/survival',
   'integration/sites',
@@ -73,7 +73,7 @@ const rankOf = ({ moduleId }: TestSpecification): number => {
   return rank === -1 ? LONG.length : rank;
 };
 
-/** Groups of files are kept apart by vitest itself, in whatever order their files come. */
+/** Can ignore the groups, because vitest separates them itself whatever the order of the files. */
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);

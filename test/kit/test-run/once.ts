@@ -1,4 +1,4 @@
-/** What several test files need alike is made by one of them, and the others wait for it. */
+/** Fixtures shared by several test files. The first file to need one creates it, and the others wait. */
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -20,8 +20,8 @@ const isFirst = (claim: string): boolean => {
 };
 
 /**
- * The folder `name` of this run of the tests, filled by `make`. One that fails to make it fails for all who wait. A program
- * that is no test has nobody to share with, and gets a folder of its own.
+ * Returns this test run's folder `name`, which `make` fills once. If that fails, all waiting callers fail too. Outside a test
+ * run, each call gets its own folder.
  */
 export const madeOnce = async (
   name: string,
@@ -36,7 +36,7 @@ export const madeOnce = async (
   const made = path.join(tmpdir(), name);
   const making = `${made}.making`;
   const failed = `${made}.failed`;
-  // It stays: whoever comes when all is made must not be the first once more.
+  // The claim is never removed, so that a later caller does not create the folder again.
   if (isFirst(`${made}.claimed`)) {
     try {
       mkdirSync(making);

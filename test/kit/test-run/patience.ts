@@ -1,6 +1,5 @@
 /**
- * How long tests wait at most. It is against what never comes, and no claim: what they wait for comes, or the process that it would
- * come from has ended, however busy the machine. A little less than a test may take (vitest.config.ts), so that whoever waits in
- * vain says for what.
+ * The longest that a test waits for anything. It only guards against a hang: however busy the machine, the awaited event happens
+ * or its process exits. It is a little below the test timeout (vitest.config.ts), so that the error names what was awaited.
  */
 export const PATIENCE_MS = 880_000;

@@ -1,20 +1,20 @@
-/** What processes cost, as the kernel counts it. Where there is no /proc, nothing is known. */
+/** Measures the CPU time of test processes. There are no figures on systems without /proc. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 
 /**
- * The environment variable that names the list in which test files note their costs. It begins with no CYBERMESH_: nodes that
- * tests start inherit it, and would take it for a setting.
+ * The environment variable that names the file in which test files record their CPU time. It has no CYBERMESH_ prefix, because
+ * nodes started by tests inherit it and would read it as a setting.
  */
 export const COSTS_FILE = 'TEST_RUN_COSTS';
 
 const STAT = '/proc/self/stat';
 /** The kernel gives these times in hundredths of a second on every architecture that Node runs on. */
 const TICKS_PER_S = 100;
-/** Of the fields after the name of the program: user and system time, its own and of children that it has waited for. */
+/** The indexes, counted after the program name, of the user and system time of the process and of its reaped children. */
 const TIMES = [11, 12, 13, 14] as const;
 const NOTED = Symbol.for('cybermesh.test-run.noted');
 
-/** Seconds that this process has used, with those of its children that have ended; undefined where nobody counts. */
+/** CPU seconds used by this process and its exited children, or undefined without /proc. */
 export const processorS = (): number | undefined => {
   if (!existsSync(STAT)) return undefined;
   const stat = readFileSync(STAT, 'utf8');
@@ -23,9 +23,9 @@ export const processorS = (): number | undefined => {
   return TIMES.reduce((sum, at) => sum + Number(fields[at]), 0) / TICKS_PER_S;
 };
 
-/** Of the process, not of this module: a test file that resets the modules makes the next one load it anew. */
+/** The last reading is stored on `process`, because this module is reloaded after a test file resets the modules. */
 const process = globalThis.process as NodeJS.Process & { [NOTED]?: number };
-/** Seconds since this was asked last, or since the process began: files may share a process. */
+/** CPU seconds since the previous call, or since the process started. Several test files may share a process. */
 export const spentS = (): number | undefined => {
   const nowS = processorS();
   const seconds = nowS === undefined ? undefined : nowS - (process[NOTED] ?? 0);
@@ -39,7 +39,7 @@ export type Cost = { readonly file: string; readonly seconds: number };
 export const noteCost = (list: string, { file, seconds }: Cost): void =>
   appendFileSync(list, `${seconds.toFixed(2)}\t${file}\n`);
 
-/** The costs of a list, the highest first; a file that ran twice has cost both. */
+/** Reads a list of costs, highest first. The costs of a file that ran twice are added up. */
 export const costsIn = (list: string): readonly Cost[] => {
   if (!existsSync(list)) return [];
   const costs = new Map<string, number>();

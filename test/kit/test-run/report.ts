@@ -1,10 +1,10 @@
-/** What became of the test files of one run of vitest, and whether a second run of a file makes up for the first. */
+/** The outcome of each test file in a vitest run, and whether a retry makes up for a failure. */
 
 /** The environment variable that names the file in which a run leaves its report. */
 export const REPORT_FILE = 'TEST_RUN_REPORT';
 
 export type TestOutcome = {
-  /** With the names of its suites. */
+  /** The full name, including the enclosing suites. */
   readonly name: string;
   /** `unreached`: it would have run, but a hook failed or the process ended before. */
   readonly state: 'passed' | 'failed' | 'skipped' | 'unreached';
@@ -16,19 +16,19 @@ export type FileOutcome = {
   /** Absolute path. */
   readonly file: string;
   readonly tests: readonly TestOutcome[];
-  /** First lines of what went wrong outside of its tests: hooks, imports, unhandled rejections, its process. */
+  /** The first line of each error outside the tests: in hooks or imports, unhandled rejections, or a crash of the process. */
   readonly errors: readonly string[];
 };
 
 export type RunReport = {
   readonly files: readonly FileOutcome[];
-  /** What went wrong and belongs to no file. */
+  /** Errors that cannot be attributed to a file. */
   readonly errors: readonly string[];
-  /** Only tests of some names were asked for (`-t`): the others count as skipped, which says nothing of them. */
+  /** Whether tests were filtered by name (`-t`). All others are then reported as skipped, so skips mean nothing. */
   readonly isByName: boolean;
 };
 
-/** What went wrong in a file: its errors, then its failed tests with theirs. */
+/** Lists a file's own errors, then its failed tests with their errors. */
 export const failuresOf = ({ tests, errors }: FileOutcome): readonly string[] => [
   ...errors,
   ...tests.filter(({ state }) => state === 'failed').map(({ name, error }) => `${name}: ${error}`),
@@ -36,7 +36,7 @@ export const failuresOf = ({ tests, errors }: FileOutcome): readonly string[] =>
 
 export const hasFailed = (one: FileOutcome): boolean => failuresOf(one).length > 0;
 
-/** True when all of the file has passed now: every test that ran before, or would have, among it. */
+/** Whether the retry `now` had no failure, and passed every test that ran or should have run in `before`. */
 export const provesAll = (before: FileOutcome, now: FileOutcome): boolean => {
   if (hasFailed(now)) return false;
   const passed = now.tests.filter(({ state }) => state === 'passed').map(({ name }) => name);

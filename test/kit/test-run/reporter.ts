@@ -1,4 +1,4 @@
-/** A reporter of vitest that leaves the outcome of every file, and of what belongs to no file, where `npm test` reads it. */
+/** A vitest reporter that writes each file's outcome, and any other errors, to a report for `npm test`. */
 import { writeFileSync } from 'node:fs';
 import type {
   Reporter,
@@ -14,7 +14,7 @@ type Unhandled = Parameters<NonNullable<Reporter['onTestRunEnd']>>[1][number];
 
 const firstLine = (text: string | undefined): string => (text ?? 'unknown').split('\n')[0]!;
 
-/** A test that a failed hook has left out counts as skipped for vitest. */
+/** Detects tests that did not run because a hook failed. Vitest reports those as skipped. */
 const isLeftOut = (test: TestCase): boolean => {
   for (let at: TestCase | TestSuite | TestModule = test; at.type !== 'module'; ) {
     at = at.parent;
@@ -31,7 +31,7 @@ const outcomeOf = (test: TestCase): TestOutcome => {
   return { name: test.fullName, state: isUnreached ? 'unreached' : state };
 };
 
-/** A process that died has left its file without an end. */
+/** A file whose process died remains pending or queued. */
 const hasEnded = (module: TestModule): boolean =>
   module.state() !== 'pending' && module.state() !== 'queued';
 
@@ -66,7 +66,8 @@ export default class ReportWriter implements Reporter {
     const file = process.env[REPORT_FILE];
     if (file === undefined) return;
     const files = modules.map((module) => fileOf(module, unhandled));
-    // Vitest tells of a process that died without saying whose it was: the files without an end account for so many.
+    // Vitest reports a dead worker without naming its file. Drop one such error per unfinished file, which has its own error
+    // already.
     let dead = modules.filter((module) => !hasEnded(module)).length;
     const errors = unhandled
       .filter((error) => pathOf(error) === undefined)

@@ -1,6 +1,6 @@
 /**
- * Runs in the process of each test file: gives it a folder for temporary files, and at its end notes what it has cost and leaves
- * the process as the next file needs it.
+ * Runs before each test file, in its process, and sets its temporary folder. After the file it records the CPU time used and
+ * resets the process for the next file.
  */
 import { flushCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
@@ -11,29 +11,30 @@ import { killNodes, watchNodes } from '../node/processes.ts';
 import { COSTS_FILE, noteCost, spentS } from './processor-time.ts';
 import { takeFolder } from './temporary.ts';
 
-// The heap of this thread has been made. Those of others are made as in a node.
+// This thread already has its large heap. Reset the flag so that new threads get the same heap as in a node.
 setFlagsFromString('--initial-old-space-size=0');
 findOwnModules();
-// By itself fast-check draws about ten elements at most, whatever `maxLength` allows: no queue would ever be full.
+// By default fast-check generates at most about ten elements, whatever `maxLength` allows, so no queue would ever fill up.
 fc.configureGlobal({ defaultSizeToMaxWhenMaxSpecified: true });
 takeFolder(expect.getState().testPath ?? '');
-// Why a node did not do what a test waited for stands only in its log.
+// Print the nodes' logs on failure, because only they show why a node did not do what the test expected.
 beforeEach(({ onTestFailed }) => {
   const logs = watchNodes();
   onTestFailed(() => {
     for (const log of logs()) console.error(log);
   });
 });
-// Tests of a file may share a node. One that a failed test has left would slow all later files, and outlive a worker that is killed.
+// Tests in a file may share a node, so kill nodes only at the end. One left by a failed test would slow all later files and
+// outlive a killed worker.
 afterAll(killNodes);
 afterAll(() => {
-  // The embedded database turns these off. While any flag differs, V8 refuses the compiled code of Node in every new thread.
+  // The embedded database turns these off. While any flag differs, V8 rejects Node's built-in code cache in every new thread.
   setFlagsFromString('--wasm-tier-up --wasm-dynamic-tiering');
-  // Other processes of the run would get what this one has compiled only when it ends.
+  // Otherwise the other test processes could use this one's compiled code only after it exits.
   flushCompileCache();
 });
 const list = process.env[COSTS_FILE];
-// Hooks run in the reverse order of their registration, so this one comes after all of the file.
+// Hooks run in reverse order of registration, so this one runs after all the hooks of the test file.
 if (list !== undefined) {
   afterAll(() => {
     const [seconds, file] = [spentS(), expect.getState().testPath];

@@ -1,4 +1,4 @@
-/** A skipped test says at the end of its name what it needs; where that is there, it should have run. */
+/** Checks that skips are justified. A test lists its requirements at the end of its name, and should run if they are met. */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { programOf } from '../machine/programs.ts';
@@ -9,7 +9,7 @@ export type Skipped = { readonly name: string; readonly reason: string; readonly
 
 export const isRoot = process.getuid?.() === 0;
 
-/** Packages that bring no program: a file of theirs stands for them. */
+/** Packages that install no program are detected by one of their files. */
 const PACKAGES: { readonly [name: string]: string } = {
   'librdkafka-dev': '/usr/include/librdkafka/rdkafka_mock.h',
 };
@@ -22,7 +22,7 @@ const isOneThere = (need: string): boolean => {
   return file === undefined ? programOf(need) !== undefined : existsSync(file);
 };
 
-/** What the name of a test may say in brackets, e.g. `(needs root, nft)`; true when all of it is there. */
+/** Whether all requirements from a test's name, as in `(needs root, nft)`, are met. */
 const isThere = (need: string): boolean =>
   need.split(/,| and /).every((one) => isOneThere(one.trim()));
 

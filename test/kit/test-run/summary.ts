@@ -1,4 +1,4 @@
-/** What `npm test` says at its end; the last line is `N passed, N failed, N skipped`. */
+/** Prints the summary of `npm test`. Its last line is `N passed, N failed, N skipped`. */
 import path from 'node:path';
 import { ROOT } from '../node/processes.ts';
 import { hasData } from '../traffic/data.ts';
@@ -8,7 +8,7 @@ import { failuresOf } from './report.ts';
 import { isRoot, judgeSkip } from './skips.ts';
 import type { TestRun } from './vitest.ts';
 
-/** So many of the most expensive files are named. */
+/** How many of the most expensive files are listed. */
 const COSTS_MAX = 10;
 
 const isStrict = process.env.CI === 'true' || (hasData && isRoot);
@@ -19,7 +19,7 @@ const list = (title: string, lines: readonly string[]): void => {
   if (lines.length > 0) console.log(`\n${title}:\n${lines.map((one) => `  ${one}`).join('\n')}`);
 };
 
-/** How many passed in each folder of tests. */
+/** Prints the number of passed tests per folder. */
 const tellFolders = ({ files }: TestRun): void => {
   const folders = new Map<string, number>();
   for (const { file, tests } of files) {
@@ -31,7 +31,7 @@ const tellFolders = ({ files }: TestRun): void => {
   console.log(`\nPassed: ${told.map(([folder, passed]) => `${folder} ${passed}`).join(', ')}`);
 };
 
-/** Processor time: keeps the tests cheap, since nobody sees it on a clock. */
+/** Prints the CPU time used. That helps keep the tests cheap, because wall-clock time does not show it. */
 const tellCosts = ({ costs }: TestRun): void => {
   const total = processorS();
   if (total === undefined) return;
@@ -41,7 +41,7 @@ const tellCosts = ({ costs }: TestRun): void => {
   list(`Processor time: ${total.toFixed(0)} s, of it`, lines);
 };
 
-/** Prints it; true when nothing has failed. `checks` are those that are no tests of vitest. */
+/** Prints the summary and returns true if nothing failed. `checks` holds the results of the checks outside vitest. */
 export const summarise = (run: TestRun, checks: Checks): boolean => {
   const tests = run.files.flatMap(({ file, tests }) => tests.map((test) => ({ ...test, file })));
   const skipped = run.isByName

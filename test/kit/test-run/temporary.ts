@@ -1,6 +1,6 @@
 /**
- * Every test's temporary files lie in a folder that is gone when the tests are. Whole systems and services have theirs on the disk,
- * as users have. Parts of a node write as often, and each write waits for a real disk: theirs lie in memory, where it has room.
+ * Creates a test run's temporary folders and removes them afterwards. Integration tests use the disk, as users do. Other tests
+ * write just as often and would wait for each write, so they use /dev/shm if it has room.
  */
 import {
   chmodSync,
@@ -16,21 +16,24 @@ import { freemem, tmpdir } from 'node:os';
 import path from 'node:path';
 import { compiledFolder } from './compiled.ts';
 
-/** Short: a socket's path has 107 bytes. Others may look in: servers that refuse to be root run as somebody else. */
+/**
+ * The folder is world-readable, because servers that refuse root run as another user. Its prefix is short, because a socket path
+ * is limited to 107 bytes.
+ */
 const MODE = 0o755;
 const PREFIX = 'cm-';
 
 /**
- * The environment variables that name both folders. They begin with no CYBERMESH_: nodes that tests start inherit them, and would
- * take them for settings.
+ * The environment variables that name the two folders. They have no CYBERMESH_ prefix, because nodes started by tests inherit
+ * them and would read them as settings.
  */
 const [DISK, MEMORY] = ['TEST_RUN_DISK', 'TEST_RUN_MEMORY'] as const;
 
 const SHARED_MEMORY = '/dev/shm';
-/** Parts of a node never have a tenth of it there at once. */
+/** The free space required in /dev/shm. The tests never use a tenth of it at once. */
 const ROOM_BYTES = 4 * 2 ** 30;
 
-/** Containers often have little of it, or forbid that programs run from there. */
+/** Whether /dev/shm is usable. In containers it is often small or mounted noexec. */
 const hasMemory = (): boolean => {
   if (!existsSync(SHARED_MEMORY) || !existsSync('/proc/mounts')) return false;
   const { bavail, bsize } = statfsSync(SHARED_MEMORY);
@@ -40,12 +43,12 @@ const hasMemory = (): boolean => {
   return mayRun && Math.min(bavail * bsize, freemem()) >= ROOM_BYTES;
 };
 
-/** The folder has been made for this run of the tests, and is gone after it. */
+/** Whether the folder's name marks it as the temporary folder of a test run. */
 export const isOfTests = (folder: string): boolean => path.basename(folder).startsWith(PREFIX);
 
 const KEPT_MS = 86_400_000;
 
-/** A run that was killed has left its folder, and memory is dearer than a disk: it is gone the next day. */
+/** Removes folders that killed runs left behind over a day ago, because they take up memory. */
 const removeLeft = (place: string): void => {
   for (const name of readdirSync(place).filter(isOfTests)) {
     const folder = path.join(place, name);
@@ -60,17 +63,17 @@ const make = (place: string): string => {
   return folder;
 };
 
-/** What vitest calls before the first test, and whose result after the last. */
+/** Vitest calls this before the first test, and calls the returned function after the last. */
 export const setup = (): (() => void) => {
   const before = process.env.TMPDIR;
-  // Each project of the configuration asks; the first one has made it for all.
+  // Vitest calls this once per project, and the first call creates the folders for all.
   if (before !== undefined && isOfTests(before)) return () => {};
   const disk = make(tmpdir());
   const isFast = hasMemory();
   if (isFast) removeLeft(SHARED_MEMORY);
   const memory = isFast ? make(SHARED_MEMORY) : disk;
   Object.assign(process.env, { TMPDIR: disk, [DISK]: disk, [MEMORY]: memory });
-  // Every node that a test starts compiles what the one before it has compiled; one cache for all of them.
+  // The nodes that tests start all compile the same code, so they share one cache.
   process.env.NODE_COMPILE_CACHE ??= compiledFolder();
   return () => {
     if (before === undefined) delete process.env.TMPDIR;
@@ -79,7 +82,7 @@ export const setup = (): (() => void) => {
   };
 };
 
-/** Chooses the folder of a test file, before anything of it is loaded: a process runs many. */
+/** Sets TMPDIR for a test file before it is loaded. One process runs many files, which may need different folders. */
 export const takeFolder = (file: string): void => {
   const folder = process.env[file.includes('/test/integration/') ? DISK : MEMORY];
   if (folder !== undefined) process.env.TMPDIR = folder;

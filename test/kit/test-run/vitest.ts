@@ -1,4 +1,4 @@
-/** Runs vitest, and the files that failed beside others once more, alone: a busy machine is no fault of the code. */
+/** Runs vitest, then retries each failed file on its own, because the failure may be due to a busy machine. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -11,21 +11,21 @@ import { failuresOf, hasFailed, provesAll, REPORT_FILE, type RunReport } from '.
 
 const REPORTER = path.join(ROOT, 'test/kit/test-run/reporter.ts');
 
-/** When more files than this fail, it is not for want of processor time, and nobody wants to wait for all of them again. */
+/** No file is retried if more than this many fail. Load is then not the cause, and the retries would take too long. */
 const AGAIN_MAX = 12;
 
-/** Each process of Node has four threads that help V8, unless it is told to go by the number of cores. On two they only contend. */
+/** Sizes V8's thread pool by the number of cores. Node's default of four threads per process only causes contention on two cores. */
 const NODE_OPTIONS = `--v8-pool-size=0 ${process.env.NODE_OPTIONS ?? ''}`;
 
 type Arguments = readonly string[];
 
 export type TestRun = RunReport & {
-  /** Files that failed beside others and passed alone; their outcome is that of the second run. */
+  /** Files that failed in the parallel run but passed alone. Their reported outcome is that of the retry. */
   readonly passedAlone: readonly string[];
   readonly costs: readonly Cost[];
 };
 
-/** One run of vitest. One that leaves no report has failed, too. */
+/** Runs vitest once. A run that writes no report counts as failed. */
 const runOnce = async (
   folder: string,
   args: Arguments,
