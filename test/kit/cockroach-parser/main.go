@@ -1,5 +1,4 @@
-// Reads a JSON list of SQL statements and writes, for each, why CockroachDB's own parser refuses it; "" where it
-// does not.
+// Reads a JSON list of SQL statements, and writes the error of CockroachDB's own parser for each, or "" if it parses.
 package main
 
 import (

@@ -1,7 +1,7 @@
 /**
- * What CockroachDB's own parser says of SQL statements. A verdict depends on the statement and the version of the parser
- * alone, and to compile the parser takes minutes of a processor, so verdicts are kept in `verdicts.txt`. With
- * COCKROACH_PARSER=1 the parser is compiled (by Go) and asked, and the file is written anew.
+ * Tells whether CockroachDB's own parser accepts SQL statements. A verdict depends only on the statement and the parser's
+ * version, and compiling the parser takes minutes of CPU time, so verdicts are cached in `verdicts.txt`. With COCKROACH_PARSER=1
+ * the parser is compiled (with Go) and run, and the file is updated.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -24,7 +24,7 @@ const parserVersion = (): string =>
 const digestOf = (statement: string): string =>
   createHash('sha256').update(statement).digest('hex').slice(0, 32);
 
-/** Those of the file; none when they are of another version of the parser. */
+/** Returns the cached verdicts, or none if they come from another version of the parser. */
 const kept = (): ReadonlyMap<string, Verdict> => {
   const [version, ...lines] = readFileSync(FILE, 'utf8').trimEnd().split('\n');
   if (version !== parserVersion()) return new Map();
@@ -49,7 +49,7 @@ const write = (verdicts: ReadonlyMap<string, Verdict>): void => {
   writeFileSync(FILE, `${[parserVersion(), ...lines].join('\n')}\n`);
 };
 
-/** Of each statement; of one that the parser has not been asked about it throws with what to do. */
+/** Returns the verdict on each statement. If one is not cached, throws an error that explains how to add it. */
 export const verdictsOn = (statements: readonly string[]): readonly Verdict[] => {
   const known = kept();
   if (isAsked) {

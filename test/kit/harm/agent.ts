@@ -1,6 +1,6 @@
 /**
- * Runs inside a network namespace of the harm matrix: serves, asks, downloads and attacks, as lines of JSON on its standard input
- * say. One line of answer a line. Each attack is bounded in time and in packets.
+ * Runs inside a network namespace of the harm matrix, as a server, client or attacker. Reads JSON commands from standard input
+ * and answers each with one line. Each attack is bounded in time and in packets.
  */
 import dgram from 'node:dgram';
 import { flushCompileCache } from 'node:module';
@@ -42,13 +42,13 @@ const serveWeb = (port: number): Promise<void> =>
 
 let mirrored = 0;
 
-/** Answers each datagram with itself, but for those of the tunnel, which are counted. */
+/** Echoes each datagram. On the tunnel port it only counts them. */
 const serveUdp = (port: number, at = '0.0.0.0'): Promise<void> =>
   new Promise((resolve, reject) => {
     const socket = dgram.createSocket('udp4');
     socket.on('message', (message, { address, port: from }) => {
       if (port === TUNNEL_PORT) mirrored++;
-      // Some that ask do not exist: their host unreachable is no fault of this service.
+      // Ignore send errors: some source addresses are forged, so "host unreachable" is expected.
       else socket.send(message, from, address, () => undefined);
     });
     socket.once('error', reject);
@@ -105,7 +105,7 @@ const ask = (to: string, port: number): Promise<boolean> =>
     socket.send('?', port, to);
   });
 
-/** One after the other begins, whether or not those before have ended: as many clients do. */
+/** Starts requests at a fixed interval without waiting for earlier ones, like many independent clients. */
 const steadily = async (count: number, one: (k: number) => Promise<boolean>): Promise<Served> => {
   const beganMs = performance.now();
   const times: Promise<number | undefined>[] = [];
@@ -129,7 +129,10 @@ const download = (from: string, to: string): Promise<string> =>
     socket.once('error', reject);
   });
 
-/** Connections from a real address, to one port after the other. A slow client holds them open and says little. */
+/**
+ * Connects from a real address to each of the ports in turn. With 'hold' it acts as a slow client, which sends one byte and stays
+ * connected.
+ */
 const connect = async (command: Extract<HarmCommand, { op: 'connect' }>): Promise<number> => {
   const { from, to, ports, ms, how } = command;
   const untilMs = performance.now() + ms;
@@ -200,10 +203,10 @@ const perform = async (command: HarmCommand): Promise<unknown> => {
   }
 };
 
-// It is killed in the end, when Node would leave the next one nothing of what it has compiled.
+// Node saves its compile cache at exit, but this process gets killed. Save it now for the next agent.
 flushCompileCache();
 for await (const line of createInterface({ input: process.stdin })) {
-  // An attack and its victims' requests run side by side: each answer names its question.
+  // Attacks and ordinary requests run concurrently, so each answer carries the id of its command.
   const { id, command } = JSON.parse(line) as { id: number; command: HarmCommand };
   void perform(command).then(
     (answer) => process.stdout.write(`${JSON.stringify({ id, answer })}\n`),

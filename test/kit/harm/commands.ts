@@ -1,4 +1,4 @@
-/** What the processes of the harm matrix can be asked, and the ports of their services. */
+/** The commands for the harm matrix's agents, and the ports of their services. */
 import type { Forgery } from './forged-packets.ts';
 
 export const WEB_PORT = 80;
@@ -10,20 +10,20 @@ export const TUNNEL_PORT = 4789;
 export type HarmCommand =
   | { readonly op: 'serve' }
   | { readonly op: 'names'; readonly at: string }
-  /** Requests of ordinary clients, one after the other from each of the addresses. */
+  /** Sends ordinary web requests, cycling through the source addresses. */
   | {
       readonly op: 'web';
       readonly from: readonly string[];
       readonly to: string;
       readonly count: number;
     }
-  /** Questions by UDP, each from a port of its own. */
+  /** Sends UDP requests, each from a new source port. */
   | { readonly op: 'ask'; readonly to: string; readonly port: number; readonly count: number }
-  /** Datagrams that nobody answers, as a switch sends what it mirrors. */
+  /** Sends one-way datagrams, like a switch that tunnels mirrored traffic. */
   | { readonly op: 'mirror'; readonly to: string; readonly count: number }
   | { readonly op: 'mirrored' }
   | { readonly op: 'download'; readonly from: string; readonly to: string }
-  /** Bytes of the download since the last question. */
+  /** Returns the bytes downloaded since this command was last sent. */
   | { readonly op: 'downloaded' }
   | ({ readonly op: 'forge'; readonly to: string; readonly ms: number } & Forgery)
   | {
@@ -35,5 +35,5 @@ export type HarmCommand =
       readonly how: 'request' | 'hold';
     };
 
-/** Success as a share 0..1, and the 95th percentile of the time, ms. */
+/** The share of successful requests (0..1), and the 95th percentile of their latency in ms. */
 export type Served = { readonly share: number; readonly p95Ms: number };

@@ -1,6 +1,6 @@
 /**
- * Packets under forged source addresses of 198.18.0.0/15, which is reserved for measurements and which nobody has. Only for a
- * network namespace that a test made; bounded in time and in number.
+ * Sends packets with forged source addresses in 198.18.0.0/15, which is reserved for benchmarks and assigned to nobody. Use it
+ * only in a test's own network namespace. Duration and packet count are bounded.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import koffi from 'koffi';
@@ -32,7 +32,7 @@ const checksum = (...parts: readonly Buffer[]): number => {
 
 const addressOf = (text: string): Buffer => Buffer.from(text.split('.').map(Number));
 
-/** A small generator of its own, so that each run sends the same. */
+/** A seeded random number generator, so that each run sends the same packets. */
 const numbers = (seed: number) => {
   let state = seed;
   return (below: number): number => {
@@ -111,7 +111,7 @@ export const forge = async (forgery: Forgery, to: string, ms: number): Promise<n
   const lastsMs = Math.min(ms, LASTS_MS_MAX);
   let sent = 0;
   for (let atMs = 0; atMs < lastsMs && sent < PACKETS_MAX; atMs = performance.now() - beganMs) {
-    // What a busy machine kept it from sending is not made up for in one burst.
+    // Limit the burst when catching up after a delay on a busy machine.
     const due = Math.min(100, Math.floor((atMs * forgery.perS) / 1000) - sent);
     for (let k = 0; k < due; k++) {
       const packet = packetOf(forgery, target, any);

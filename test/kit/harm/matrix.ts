@@ -1,4 +1,4 @@
-/** The rows of the harm matrix: an attack, what the chain says of it, and the ordinary clients that must not suffer. */
+/** The rows of the harm matrix: an attack, the anomaly that reports it, and the ordinary clients that must not suffer. */
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
 import { REGULAR_MS } from '#actors/enforcer/backends/regulars.ts';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
@@ -21,7 +21,7 @@ const REQUESTS = 40;
 const MIRRORED = 400;
 export type Row = {
   readonly name: string;
-  /** Its packets come under invented addresses, at the rate that is asked for. */
+  /** Whether the attack uses forged source addresses. Only such attacks follow the requested rate. */
   readonly isForged: boolean;
   readonly anomaly: Partial<AnomalyPayload>;
   readonly attack: (scene: HarmScene, perS: number) => Promise<unknown>;
@@ -49,7 +49,7 @@ const mirror = async ({ clients, victim }: HarmScene): Promise<Served> => {
   await victim.ask({ op: 'mirrored' });
   await clients.ask({ op: 'mirror', to: HOST, count: MIRRORED });
   let arrived = 0;
-  // What is still in the socket's queue comes with one of the next questions.
+  // Keep polling, because datagrams may still be in the socket's queue.
   for (let news = 1; news > 0 && arrived < MIRRORED; arrived += news) {
     news = await victim.ask<number>({ op: 'mirrored' });
   }
@@ -142,7 +142,7 @@ const policyFor = (anomaly: Partial<AnomalyPayload>): Entry => {
 
 export type Cell = Served & { readonly bytesPerS: number };
 
-/** A client downloads all the while. */
+/** Measures the ordinary clients and the background download, under attack unless `perS` is 0. */
 const measure = async (scene: HarmScene, row: Row, perS: number): Promise<Cell> => {
   const attack = perS > 0 ? row.attack(scene, perS) : undefined;
   const beganMs = performance.now();
@@ -173,7 +173,7 @@ export const measureRow = async (
   const calm = await measure(scene, row, 0);
   const alone = await measure(scene, row, perS);
   await backend.restore([], Date.now());
-  // The host has had its agent for a while, and the same clients.
+  // Simulate an agent that has run for a while, so that it knows these clients as regulars.
   await row.benign(scene);
   for (const laterMs of [0, REGULAR_MS]) await backend.inspect(Date.now() + laterMs);
   await bring(backend, policyFor(row.anomaly));
@@ -182,6 +182,6 @@ export const measureRow = async (
   return { calm, alone, under, after };
 };
 
-/** The client that downloads all the while. */
+/** Starts the background download that runs during all measurements. */
 export const beginDownload = (scene: HarmScene): Promise<unknown> =>
   scene.clients.ask({ op: 'download', from: attackers(4, 6), to: HOST });

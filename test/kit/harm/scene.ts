@@ -71,7 +71,7 @@ export const harmScene = async (): Promise<HarmScene> => {
     world.remove();
   };
   try {
-    // Answers to forged addresses leave the victim, and end beside it: nobody forwards them.
+    // Replies to forged addresses leave the victim and are dropped in the attacker's namespace, which does not forward.
     world.victim.configure('route add default via 10.77.0.1 dev wire onlink');
     world.victim.set({ 'ipv4/conf/all/rp_filter': 0, 'ipv4/conf/wire/rp_filter': 0 });
     await victim.ask({ op: 'serve' });

@@ -18,7 +18,7 @@ export const sealed = (bytes: Buffer): Buffer => {
   return bytes;
 };
 
-/** Kafka's signed numbers are protobuf's, of which the even ones are not negative. */
+/** Encodes a non-negative value as a zigzag varint, which Kafka uses for signed numbers as protobuf does. */
 const signed = (value: number): number[] => varint(BigInt(2 * value));
 
 /** A record without key and headers. */

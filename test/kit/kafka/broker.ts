@@ -1,6 +1,6 @@
 /**
- * A real Apache Kafka broker in KRaft mode on this machine: the artifacts of Maven Central, run by its Java. One node, five
- * listeners (plain, TLS, both with a password, TLS with certificates of both sides), free ports, a test authority.
+ * Runs a real single-node Apache Kafka broker in KRaft mode, with jars from Maven Central and the installed Java. It has a test
+ * CA and five listeners on free ports: plain, TLS, each of those with SASL, and mutual TLS.
  */
 import type { ChildProcess } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -24,19 +24,19 @@ export const KAFKA_VERSIONS = { three: '3.9.1', four: '4.1.1' } as const;
 export type Kafka = {
   readonly version: string;
   readonly ports: KafkaPorts;
-  /** Certificates as files: the authority that signed the broker's, and one that signed nothing of it. */
+  /** Certificate files of the CA that signed the broker's certificate, and of an unrelated CA. */
   readonly ca: string;
   readonly otherCa: string;
-  /** A client's certificate of the first one, and its key. */
+  /** A client certificate signed by `ca`, and its key. */
   readonly client: { readonly cert: string; readonly key: string };
-  /** Where its data, its settings and its log (`broker.log`) lie. */
+  /** The folder with its data, its settings and its log (`broker.log`). */
   readonly folder: string;
   readonly start: () => Promise<void>;
   /** SIGTERM, and SIGKILL when that takes too long. */
   readonly stop: () => Promise<void>;
   /** kill -9; `start` goes on with the same data. */
   readonly kill: () => Promise<void>;
-  /** It holds its connections and says nothing, until `thaw`. */
+  /** Suspends the broker until `thaw`. Its connections stay open but get no answers. */
   readonly freeze: () => Promise<void>;
   readonly thaw: () => void;
   /** Resolves when the broker that was started last has ended, for whatever reason. */
@@ -45,7 +45,7 @@ export type Kafka = {
   readonly remove: () => Promise<void>;
 };
 
-/** What is missing of what a broker needs; '' when nothing is. */
+/** Lists the programs that a broker needs and this machine lacks, or returns '' if there are none. */
 export const kafkaNeeds = (): string =>
   ['java', 'mvn', 'openssl'].filter((one) => programOf(one) === undefined).join(', ');
 
@@ -55,10 +55,10 @@ const REMEDY: { readonly [program: string]: string } = {
   openssl: 'openssl is missing: install it; it makes the certificates of the TLS listeners',
 };
 
-/** What Kafka's tool makes of an empty data folder. */
+/** The files that Kafka's StorageTool creates in an empty data folder. */
 const FORMATTED = ['meta.properties', 'bootstrap.checkpoint'];
 
-/** Gives the data folder its cluster id and the user that SCRAM knows. */
+/** Formats the data folder with a new cluster id and the SCRAM user. */
 const format = async (lib: string, properties: string): Promise<void> => {
   const id = newClusterId();
   const scram = ['SCRAM-SHA-256', 'SCRAM-SHA-512'].flatMap((mechanism) => [
@@ -69,7 +69,10 @@ const format = async (lib: string, properties: string): Promise<void> => {
   await java(lib, 'kafka.tools.StorageTool', args);
 };
 
-/** The same for all brokers of a run: the tool takes seconds of a processor. They never meet. */
+/**
+ * Copies a data folder that is formatted once per test run, because the tool takes seconds of CPU time. The brokers can share a
+ * cluster id because they never connect to each other.
+ */
 const layFormatted = async (lib: string, version: string, place: BrokerSetup): Promise<void> => {
   const made = await madeOnce(`kafka-${version}`, async (folder) => {
     const properties = path.join(folder, 'server.properties');

@@ -17,7 +17,7 @@ export type Said = {
 
 export type KafkaBus = Driver & {
   readonly said: readonly Said[];
-  /** Topics that were told to have grown. */
+  /** The topics for which the driver has reported new records. */
   readonly grown: readonly string[];
   readonly lags: ReadonlyMap<string, number>;
 };
@@ -61,7 +61,7 @@ export const openBus = async (
 
 const RETRY_MS = 50;
 
-/** Everything from where the group stands to the end, however often the broker has to be asked. */
+/** Reads all records from the group's committed offsets to the end, retrying failed fetches. */
 export const readAll = async (
   bus: KafkaBus,
   topic: string,
@@ -81,14 +81,17 @@ export const readAll = async (
   }
 };
 
-/** Topics `a` and `b` of each storage are topics of their own on the broker, and so are its groups. */
+/**
+ * Opens a bus for the contract tests. Topics `a` and `b` and all groups are prefixed with `storage`, to keep storages apart on
+ * one broker.
+ */
 export const contractBus =
   (broker: () => PlainBroker) =>
   async (storage: string): Promise<Bus> => {
     const named = (topic: string): string => `${storage}-${topic}`;
     const bus = await openBus(broker(), ['a', 'b'].map(named), {
       groupPrefix: `${storage}-`,
-      // The contract has no `unavailable`: a broker that is slow is waited for.
+      // The contract tests do not expect `unavailable`, so wait for a slow broker.
       ...{ deliveryMs: 60_000, requestMs: 120_000 },
     });
     return {

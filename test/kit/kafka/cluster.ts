@@ -1,4 +1,4 @@
-/** Three real brokers, each a process: what one broker cannot show. The last one is their controller, too. */
+/** Three real broker processes, for behaviour that one broker cannot show. The last one is also the controller. */
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -16,12 +16,12 @@ export type ClusterNode = {
   /** `host:port`. */
   readonly address: string;
   readonly start: () => Promise<void>;
-  /** kill -9; `start` goes on with the same data, and does nothing while it runs. */
+  /** Sends SIGKILL. `start` resumes with the same data, and does nothing if the broker is running. */
   readonly kill: () => Promise<void>;
 };
 
 export type KafkaCluster = {
-  /** Without the last one the others have no controller, and nothing moves. */
+  /** The last node is the only controller, so no leader can change while it is down. */
   readonly nodes: readonly ClusterNode[];
   readonly addresses: readonly string[];
   readonly remove: () => Promise<void>;
@@ -53,7 +53,7 @@ const settingsOf = (id: number, port: number, data: string, controller: Controll
   ];
 };
 
-/** All that Kafka's tool writes for a broker that is no controller, without its start of a JVM. */
+/** Writes what Kafka's StorageTool would for a broker that is not a controller, without starting a JVM. */
 const markData = (data: string, id: number, clusterId: string): void => {
   mkdirSync(data);
   const marks: Settings = [

@@ -4,8 +4,8 @@
 // LEADER_NOT_AVAILABLE. What depends on these is tested with real brokers.
 // usage: kafka-mock <brokers> [topic:partitions ...]; prints its addresses, then reads commands, answers ok:
 // down <id> | up <id> | rtt <id> <ms> | leader <topic> <partition> <id, or -1 for none> |
-// refuse <api> <error> <times>: the next requests of that kind, by their numbers in Kafka's protocol.
-// It ends with its standard input.
+// refuse <api> <error> <times>: fails the next requests, given Kafka's API key and error code.
+// It exits when its standard input closes.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

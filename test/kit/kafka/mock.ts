@@ -11,7 +11,7 @@ import { PATIENCE_MS } from '../test-run/patience.ts';
 const run = promisify(execFile);
 const HEADER = 'librdkafka/rdkafka_mock.h';
 
-/** What is missing of what the mock needs; '' when nothing is. */
+/** Lists the packages that the mock needs and this machine lacks, or returns '' if there are none. */
 export const mockNeeds = (): string => {
   const folders = ['/usr/include', ...(process.env.CPATH ?? '').split(path.delimiter)];
   const hasHeader = folders.some((one) => one !== '' && existsSync(path.join(one, HEADER)));
@@ -22,12 +22,12 @@ export const mockNeeds = (): string => {
 
 export type KafkaMock = {
   readonly brokers: readonly string[];
-  /** `down 1`, `up 1`, `rtt 1 400`, `leader topic 0 2`, `refuse 8 14 3`: resolves when it holds. */
+  /** Sends a command and resolves once it is in effect: `down 1`, `up 1`, `rtt 1 400`, `leader topic 0 2`, `refuse 8 14 3`. */
   readonly tell: (command: string) => Promise<void>;
   readonly close: () => Promise<void>;
 };
 
-/** `topics`: `name:partitions`. */
+/** Each entry of `topics` has the form `name:partitions`. */
 export const startMock = async (nodes: number, topics: readonly string[]): Promise<KafkaMock> => {
   const folder = temporaryFolder();
   const program = path.join(folder.path, 'kafka-mock');

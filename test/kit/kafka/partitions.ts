@@ -63,7 +63,7 @@ export type Partitions = {
   readonly compact: (partition: number, offset: number) => void;
   /** Makes another broker the leader; -1 for none. */
   readonly lead: (partition: number, leader: number) => void;
-  /** Requests to this broker fail, or work again. */
+  /** Makes requests to this broker fail with `error`, or work again if it is undefined. */
   readonly fail: (nodeId: number, error: Error | undefined) => void;
 };
 

@@ -1,4 +1,4 @@
-/** A broker as a process: its jars from Maven Central, its Java, its start, its end. */
+/** Downloads Kafka's jars from Maven Central, and starts and stops broker processes. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import {
@@ -28,7 +28,7 @@ const STOP_MS = 15_000;
 const LOOK_MS = 100;
 const JVM = ['-Xms96m', '-Xmx384m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
 
-/** A fresh one. Kafka's tools would read one that begins with '-' as an option. */
+/** Returns a random cluster id. A leading '-' is replaced, because Kafka's tools would read it as an option. */
 export const newClusterId = (random = randomBytes(16)): string =>
   random.toString('base64url').replace(/^-/, 'A');
 
@@ -76,7 +76,7 @@ const fetchJars = async (
   writeFileSync(complete, '');
 };
 
-/** The classes of a broker as a JVM keeps them in memory: whoever finds them starts in half of the processor time. */
+/** The JVM's class data sharing archive for the broker. It halves the CPU time of a start. */
 const archiveOf = (lib: string): string => path.join(path.dirname(lib), 'working.jsa');
 
 const wordsOf = (lib: string): readonly string[] => {
@@ -88,7 +88,7 @@ const wordsOf = (lib: string): readonly string[] => {
 export const java = (lib: string, main: string, args: readonly string[]) =>
   run('java', [...wordsOf(lib), main, ...args], { timeout: PATIENCE_MS });
 
-/** What all clients ask of a broker. */
+/** Makes the requests that every client makes, so that the broker loads their classes. */
 const exercise = async (ports: KafkaPorts): Promise<void> => {
   const topic = 'exercise';
   const bus = await openBus({ ports }, [topic]);
@@ -102,7 +102,7 @@ const exercise = async (ports: KafkaPorts): Promise<void> => {
   await bus.close();
 };
 
-/** Has a broker work once, and its JVM write them down at its end. */
+/** Runs a broker once, and has its JVM write the class archive at exit. */
 const archiveClasses = async (lib: string): Promise<void> => {
   const folder = mkdtempSync(path.join(path.dirname(lib), 'archiving-'));
   try {
@@ -132,7 +132,7 @@ const isOpen = (port: number): Promise<boolean> =>
     socket.once('connect', () => socket.destroy());
   });
 
-/** Every thread has stopped: the signal alone takes a moment. */
+/** Whether every thread of the process has stopped. SIGSTOP takes a moment to reach them all. */
 export const isStopped = (pid: number): boolean =>
   readdirSync(`/proc/${pid}/task`).every((task) => {
     const stat = readFileSync(`/proc/${pid}/task/${task}/stat`, 'utf8');
@@ -156,7 +156,7 @@ export const endBroker = async (child: ChildProcess, signal: NodeJS.Signals): Pr
   clearTimeout(timer);
 };
 
-/** Ready: its ports are open (it reads its metadata before). */
+/** Waits until the broker's ports are open, which happens only after it has read its metadata. */
 const awaitReady = async (
   child: ChildProcess,
   wanted: readonly number[],
@@ -174,12 +174,12 @@ const awaitReady = async (
 };
 
 const running = new Set<ChildProcess>();
-// Whatever a test forgot ends with the tests.
+// Kill any broker that a test left running.
 process.on('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
 
-/** Starts a broker with the settings of a file; resolves when its ports are open. Its words go to `broker.log`. */
+/** Starts a broker with the settings of a file; resolves when its ports are open. Its output goes to `broker.log`. */
 export const startBroker = async (
   lib: string,
   properties: string,

@@ -9,7 +9,7 @@ export type KafkaPorts = {
   readonly tls: number;
   readonly sasl: number;
   readonly saslTls: number;
-  /** TLS that wants a certificate of the client, too. */
+  /** Mutual TLS, which requires a client certificate. */
   readonly mtls: number;
   readonly controller: number;
 };
@@ -28,15 +28,15 @@ export type BrokerSetup = {
   readonly folder: string;
   /** PEM: private key and certificate. */
   readonly keystore: string;
-  /** PEM: certificate of the authority that clients' certificates must be of, where they need one. */
+  /** The PEM certificate of the CA that client certificates must be signed by, for mutual TLS. */
   readonly ca: string;
-  /** Whether rights count: of a topic or group that has any, and for whoever gives a password or a certificate. */
+  /** Enables ACLs. They apply only to topics and groups that have any, and to clients that authenticate by password or certificate. */
   readonly rights: boolean;
 };
 
 const HOST = '127.0.0.1';
 
-/** What makes a broker light. */
+/** Settings that reduce a broker's resource use and delays. */
 export const LITTLE: readonly (readonly [string, string])[] = [
   ['offsets.topic.num.partitions', '3'],
   ['group.initial.rebalance.delay.ms', '0'],
@@ -46,8 +46,7 @@ export const LITTLE: readonly (readonly [string, string])[] = [
   ['background.threads', '2'],
   ['log.cleaner.enable', 'false'],
   ['log.initial.task.delay.ms', '3600000'],
-  // For so long a broker that was killed counts as alive, and the next one of its number waits. Nine seconds
-  // by default.
+  // A killed broker counts as alive for this long, and its replacement with the same id has to wait. The default is nine seconds.
   ['broker.session.timeout.ms', '2500'],
   ['broker.heartbeat.interval.ms', '500'],
 ];
@@ -63,7 +62,7 @@ const securityOf = ({ keystore, ca }: BrokerSetup): readonly (readonly [string, 
       [`listener.name.${listener}.plain.sasl.jaas.config`, users],
       [`listener.name.${listener}.scram-sha-256.sasl.jaas.config`, `${scram} required;`],
     ]),
-    // The other listener has it not: one that lacks a mechanism is tested, too.
+    // Only this listener offers SCRAM-SHA-512, so that a missing mechanism can be tested on the other.
     ['listener.name.sasltls.sasl.enabled.mechanisms', 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512'],
     ['listener.name.sasltls.scram-sha-512.sasl.jaas.config', `${scram} required;`],
     ['ssl.keystore.type', 'PEM'],
@@ -74,7 +73,7 @@ const securityOf = ({ keystore, ca }: BrokerSetup): readonly (readonly [string, 
   ];
 };
 
-/** The listeners without names are the operator's. */
+/** Anonymous clients are superusers, so the unauthenticated listeners serve for administration. */
 const RIGHTS: readonly (readonly [string, string])[] = [
   ['authorizer.class.name', 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'],
   ['super.users', 'User:ANONYMOUS'],

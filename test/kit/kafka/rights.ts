@@ -1,4 +1,4 @@
-/** Rights on a test broker that counts them (`rights` of provideKafka), given and taken by its operator. */
+/** Grants and revokes ACLs on a test broker that enforces them (see `rights` in provideKafka). */
 import kafkajs, { type Admin } from 'kafkajs';
 import { until } from '../actors/system.ts';
 
@@ -25,7 +25,7 @@ const entryOf = ({ on, name, to, user }: Right) => ({
   host: '*',
 });
 
-/** The controller confirms a change before the broker applies it. The broker itself answers this question. */
+/** Polls describeAcls, which the broker itself answers, because the controller confirms a change before the broker applies it. */
 const untilApplied = async (
   admin: Admin,
   rights: readonly Right[],
@@ -37,7 +37,7 @@ const untilApplied = async (
     );
 };
 
-/** A topic or group on which anybody has a right is closed to whoever has none. */
+/** Once a topic or group has any ACL, users without one are denied access to it. */
 export const grant = async (admin: Admin, rights: readonly Right[]): Promise<void> => {
   await admin.createAcls({ acl: rights.map(entryOf) });
   await untilApplied(admin, rights, true);

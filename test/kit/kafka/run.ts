@@ -1,4 +1,4 @@
-/** `npm run kafka [version]`: a real broker on this machine until Ctrl-C, with data that stays. */
+/** `npm run kafka [version]` runs a real local broker until Ctrl-C. Its data is kept between runs. */
 import { rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';

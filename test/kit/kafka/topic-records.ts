@@ -3,7 +3,7 @@ import { FEATURE_NAMES } from '#proto/flow-batch.ts';
 
 export const T = 1_700_000_000;
 
-/** With the columns of CICFlowMeter, `at` seconds after the beginning. */
+/** A flow with the columns of CICFlowMeter, dated `at` seconds after `T`. */
 export const flowRecord = (
   at: number,
   over: object = {},
@@ -15,7 +15,7 @@ export const flowRecord = (
   ...over,
 });
 
-/** As Zeek writes a connection. */
+/** A connection record in Zeek's format. */
 export const zeekRecord = (at: number) => ({
   ...{ ts: T + at, 'id.orig_h': '198.51.100.7', 'id.orig_p': 40_000, 'id.resp_h': '192.0.2.80' },
   ...{ 'id.resp_p': 443, proto: 'tcp', history: 'ShADadFf', orig_bytes: 500, resp_bytes: 900 },

@@ -28,7 +28,7 @@ export const startControlPlane = async (): Promise<ControlPlane> => {
   const token = randomUUID();
   execFileSync('openssl', selfSigned('server'), { cwd, stdio: 'pipe' });
   writeFileSync(path.join(cwd, 'tokens'), `${token},admin,admin,system:masters\n`);
-  // Both collect garbage less often so, and their lives are short.
+  // Both servers are short-lived, so let them collect garbage less often.
   const options = { cwd, env: { ...process.env, GOGC: '400' } };
   const etcd = launch(
     'etcd',

@@ -46,7 +46,7 @@ const policyFrom = (before: PolicyObject, fields: Fields): PolicyObject => {
 const isMe = (manager: string) => (one: Manager) =>
   one.manager === manager && one.operation === 'Apply';
 
-/** `existing` undefined: it is created. */
+/** Applies `patch` as `manager`. Creates the object if `existing` is undefined. */
 export const applyFields = (
   existing: Owned | undefined,
   patch: PolicyObject,
@@ -74,7 +74,7 @@ export const applyFields = (
   return { policy: policyFrom(existing.policy, fields), managers: [...kept, me] };
 };
 
-/** As PUT and POST do: what changes belongs to whoever changed it. */
+/** Updates an object as PUT and POST do: `manager` becomes the owner of every field that it changes. */
 export const updateFields = (
   existing: Owned | undefined,
   next: PolicyObject,

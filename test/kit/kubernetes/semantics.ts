@@ -1,5 +1,5 @@
 /**
- * What a network plugin makes of NetworkPolicies, connection by connection (kubernetes.io, "Network Policies").
+ * Evaluates NetworkPolicies for a connection as a network plugin would (kubernetes.io, "Network Policies").
  * Addresses are compared by node:net, not by the code under test.
  */
 import { BlockList, isIPv4 } from 'node:net';
@@ -66,7 +66,7 @@ export const selects = (
   Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
   matchExpressions.every((one) => holds(one, labels));
 
-/** Lists are made once a block: there are thousands of exceptions. */
+/** Caches the BlockLists of each ipBlock, which can have thousands of exceptions. */
 const lists = new WeakMap<IpBlock, { readonly within: BlockList; readonly except: BlockList }>();
 
 const listOf = (cidrs: readonly string[]): BlockList => {
@@ -80,7 +80,7 @@ const listOf = (cidrs: readonly string[]): BlockList => {
 
 const inBlock = (block: IpBlock, address: string): boolean => {
   const family = isIPv4(address) ? 'ipv4' : 'ipv6';
-  // To a BlockList an IPv4 address lies in ::/0, too.
+  // Compare the families first, because a BlockList also matches IPv4 addresses against ::/0.
   if (isIPv4(block.cidr.split('/')[0]!) !== isIPv4(address)) return false;
   const known = lists.get(block) ?? {
     within: listOf([block.cidr]),
@@ -90,7 +90,7 @@ const inBlock = (block: IpBlock, address: string): boolean => {
   return known.within.check(address, family) && !known.except.check(address, family);
 };
 
-/** As a plugin does that leaves pods out of ipBlocks: the stricter of the two readings. */
+/** An ipBlock never matches a pod here. Plugins differ on that, and this is the stricter behaviour. */
 const isPeer = (peer: Peer, flow: Flow): boolean => {
   const other = flow.peer;
   if (peer.ipBlock !== undefined) return typeof other === 'string' && inBlock(peer.ipBlock, other);
@@ -123,7 +123,7 @@ const governs = ({ spec }: Policy, direction: Flow['direction']): boolean => {
   return types.includes(direction === 'in' ? 'Ingress' : 'Egress');
 };
 
-/** True when the connection comes about. */
+/** Whether the policies allow the connection. */
 export const passes = (policies: readonly Policy[], flow: Flow): boolean => {
   const isolating = policies.filter(
     (policy) =>

@@ -1,4 +1,7 @@
-/** A stateful API server for what the agent asks of one: NetworkPolicies in full, the rest as it is set. */
+/**
+ * A fake Kubernetes API server for the agent's requests. NetworkPolicies are fully modelled; other resources are returned as the
+ * test sets them.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import {
   createServer as createHttp,
@@ -23,14 +26,14 @@ import {
 export type Asked = {
   readonly verb: 'get' | 'list' | 'create' | 'patch' | 'delete';
   readonly resource: string;
-  /** '' for the cluster. */
+  /** Empty for a cluster-wide request. */
   readonly namespace: string;
   readonly name: string;
   readonly query: URLSearchParams;
   readonly body: string;
 };
 
-/** What stands in a test's way of answering. */
+/** A failure that a test injects in place of the normal response. */
 export type Fault =
   | (Partial<Refusal> & { readonly status: number; readonly retryAfterS?: number })
   | 'login-page'
@@ -48,7 +51,7 @@ export type PodObject = {
 };
 
 export type Cluster = {
-  /** Namespaces that there are. */
+  /** The namespaces that exist. */
   namespaces: string[];
   daemonSets: {
     name: string;
@@ -68,7 +71,7 @@ export type Cluster = {
     policy?: string;
     ips?: string[];
   }[];
-  /** By group/plural: how many there are; a group that is not here is not served. */
+  /** The number of objects of other resources, keyed by group/plural. Groups not listed here are not served. */
   others: Record<string, number>;
 };
 
@@ -80,12 +83,12 @@ export type FakeApi = {
   readonly asked: Asked[];
   /** Called before each request is answered. */
   before: (asked: Asked) => Fault | undefined;
-  /** What the token may do. */
+  /** Decides whether the token is authorized for a request. */
   may: (asked: Asked) => boolean;
   token: string;
   /** Writes a kubeconfig for it; returns the file. */
   readonly kubeconfig: (folder: string, over?: KubeconfigOver) => string;
-  /** How many there were. */
+  /** The number of connections accepted so far. */
   readonly connections: () => number;
   readonly close: () => Promise<void>;
 };
@@ -119,7 +122,7 @@ const status = ({ status: code, reason = '', message = '', causes = [] }: Refusa
   code,
 });
 
-/** /apis/apps/v1/namespaces/x/daemonsets/y, with or without namespace and name. */
+/** Parses a request for a path like /apis/apps/v1/namespaces/x/daemonsets/y. Namespace and name are optional. */
 const askedFor = (request: IncomingMessage, body: string): Asked => {
   const { pathname, searchParams: query } = new URL(request.url ?? '/', 'http://fake');
   const words = pathname.split('/').filter((word) => word !== '');
@@ -167,7 +170,7 @@ type DeleteOptions = {
 const deleteOptionsOf = ({ query, body }: Asked): DeleteOptions =>
   body === '' ? { dryRun: query.getAll('dryRun') } : JSON.parse(body);
 
-/** Whether the API server does everything but keep the change. */
+/** Whether the request is a dry run, which the API server processes without storing the change. */
 export const isDryRun = (asked: Asked): boolean => {
   const { verb, query } = asked;
   const asksFor =

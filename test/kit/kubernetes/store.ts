@@ -1,8 +1,8 @@
-/** What an API server keeps of NetworkPolicies: versions, owners of fields, preconditions. */
+/** The fake API server's store of NetworkPolicies, with resource versions, field ownership and preconditions. */
 import { applyFields, type Manager, type Owned, updateFields } from './fields.ts';
 import { type PolicyObject, validated, withoutEmpty } from './validation.ts';
 
-/** As HTTP carries it. */
+/** The contents of an HTTP error response. */
 export type Refusal = {
   readonly status: number;
   readonly reason: string;
@@ -17,7 +17,7 @@ export type ApplyHow = {
   readonly manager: string;
   readonly isForced: boolean;
   readonly isDry: boolean;
-  /** Whether it may be created. */
+  /** Whether the caller may create the object if it does not exist. */
   readonly mayCreate: boolean;
 };
 export type Preconditions = {
@@ -25,7 +25,7 @@ export type Preconditions = {
   readonly resourceVersion?: string | undefined;
 };
 
-/** etcd takes no more in one request. */
+/** etcd's size limit for one request. */
 const OBJECT_BYTES_MAX = 1_500_000;
 const conflict = (message: string): { refusal: Refusal } => ({
   refusal: { status: 409, reason: 'Conflict', message },
@@ -64,7 +64,7 @@ const shown = ({ policy, managers }: Owned): PolicyObject =>
     },
   });
 
-/** Without its version: equal texts are the same object. */
+/** Serializes an object without its resourceVersion, to detect writes that change nothing. */
 const essence = ({ policy, managers }: Owned): string => {
   const { resourceVersion: _, ...metadata } = policy.metadata;
   const owners = managers.map((one) => ({ ...one, fields: [...one.fields].sort() }));
@@ -75,7 +75,7 @@ const changed = ({ watchers }: Shelf): void => {
   for (const watcher of watchers) watcher();
 };
 
-/** With its own metadata; a change that changes nothing keeps its version. */
+/** Stores an object with a uid and a resourceVersion. A write that changes nothing keeps the old version. */
 const keep = (shelf: Shelf, key: string, next: Owned, isDry: boolean): Outcome => {
   const before = shelf.objects.get(key);
   const uid = before?.policy.metadata.uid ?? `uid-${++shelf.uids}`;
@@ -178,7 +178,7 @@ export const policyStore = (namespaces: readonly string[]) => {
   return {
     apply: (namespace: string, name: string, data: unknown, how: ApplyHow): Outcome =>
       applied(shelf, namespace, name, data, how),
-    /** As `kubectl create` and `kubectl replace` by somebody else do. */
+    /** Simulates `kubectl create` or `kubectl replace` by another user. */
     put: (namespace: string, name: string, data: object, manager: string): PolicyObject => {
       const kind = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' };
       const found = checked(shelf, { ...kind, ...data }, namespace, name);

@@ -1,4 +1,4 @@
-/** What the API server refuses in a NetworkPolicy (pkg/apis/networking/validation): by schema, then by sense. */
+/** Validates a NetworkPolicy as the API server does (pkg/apis/networking/validation): first its schema, then its semantics. */
 import { BlockList, isIPv4, isIPv6 } from 'node:net';
 import { z } from 'zod';
 
@@ -30,7 +30,7 @@ const cidrParts = (text: string): { address: string; prefix: number } | undefine
 };
 const cidr = z.string().refine((text) => cidrParts(text) !== undefined, 'must be a valid CIDR');
 
-/** Longer prefix, same family, within. */
+/** Whether `inner` is a smaller subnet of `outer`, in the same address family. */
 const isStrictlyWithin = (inner: string, outer: string): boolean => {
   const a = cidrParts(inner);
   const b = cidrParts(outer);
@@ -104,7 +104,7 @@ export type PolicyObject = z.output<typeof policySchema>;
 const isEmpty = (value: unknown): boolean =>
   typeof value === 'object' && value !== null && Object.keys(value).length === 0;
 
-/** As Go's `omitempty` leaves fields out: empty lists and maps, but no empty selector that is a pointer. */
+/** Drops empty lists and maps like Go's `omitempty`. Empty selectors are kept, as Go keeps non-nil pointers. */
 export const withoutEmpty = <T>(value: T): T => {
   if (Array.isArray(value)) return value.map(withoutEmpty) as T;
   if (typeof value !== 'object' || value === null) return value;
@@ -115,7 +115,7 @@ export const withoutEmpty = <T>(value: T): T => {
   return Object.fromEntries(kept) as T;
 };
 
-/** With the defaults of the API server. The error is its sentence. */
+/** Returns the policy with the API server's defaults filled in, or the status and message of its refusal. */
 export const validated = (
   data: unknown,
 ): { readonly policy: PolicyObject } | { readonly status: 400 | 422; readonly message: string } => {

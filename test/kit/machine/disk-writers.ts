@@ -1,4 +1,4 @@
-/** Those who write to a disk, each alone: for tests of disks that are full or read-only. */
+/** Opens individual components that write to disk, for tests with full or read-only disks. */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import type { DurableRecord } from '#actors/replica/machine/record.ts';
@@ -12,7 +12,7 @@ import { testGenesis } from '../chain/chain-genesis.ts';
 import { portOf } from '../chain/executor-host.ts';
 import { genesisQc } from '../simulator/signed.ts';
 
-/** A bus with the topic `a`, one partition. What it says of its disk goes into `said`: the reason, or 'recovered'. */
+/** Opens a bus with one topic, `a`, of one partition. Appends the reason for each disk failure, or 'recovered', to `said`. */
 export const busOn = (file: string, said: string[]) =>
   openEmbedded({
     file,
@@ -25,21 +25,21 @@ export const busOn = (file: string, said: string[]) =>
     recovered: () => void said.push('recovered'),
   });
 
-/** What a replica writes down before it acts in a view. */
+/** The record that a replica persists before it acts in a view. */
 export const safetyRecordOf = (view: number): DurableRecord => ({
   ...{ chainId: 'simulated', epoch: 0, lastActedView: view, lockedView: 0 },
   ...{ lastVote: null, lastTimeout: null, lastProposal: null },
   ...{ highQc: genesisQc, tc: null, committedHeight: 0 },
 });
 
-/** A signer in a folder that is made here, with a key of its own; `open` may be called again and again. */
+/** Creates the folder and key for a signer. `open` may be called repeatedly. */
 export const signerIn = (folder: string) => {
   mkdirSync(path.join(folder, 'keys'), { recursive: true });
   writeKeyPair(path.join(folder, 'keys', 'detector.pem'));
   const mailbox: SignerSelf[] = [];
   const port = portOf<SignerSelf>(folder, testGenesis(), mailbox);
   const open = async () => signerIo(signerConfig.parse({}), port);
-  /** The n-th detection, from 0 on. */
+  /** Submits detection number `n`, counted from 0. */
   const accept = ({ commands }: Awaited<ReturnType<typeof open>>, n: number) =>
     commands.accept({ detection: detection(n), epoch: 1, seq: n, room: true, sinceMs: 0 });
   return { mailbox, open, accept };

@@ -1,4 +1,4 @@
-/** A machine with both address families, whatever its own /etc/hosts says. */
+/** Mocks name resolution, so that tests of IPv4 and IPv6 do not depend on this machine's /etc/hosts. */
 import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
 import { syncBuiltinESMExports } from 'node:module';
 import { isIP } from 'node:net';

@@ -1,6 +1,6 @@
 /**
- * A disk of its own for a test that becomes read-only while files are open: ext4 on a loop device in memory, which is told that it has
- * found itself damaged. That is how it happens to users; a remount is refused while somebody writes. Needs root.
+ * A test disk that turns read-only while files are open: ext4 on an in-memory loop device, with an injected file system error.
+ * That is how it happens to users, and a plain remount is refused while a file is open for writing. Needs root.
  */
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, truncateSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { isRoot } from './namespaces.ts';
 import { hasPrograms } from './programs.ts';
 import { smallDisk } from './small-disk.ts';
 
-/** For the name of a test that needs it. */
+/** The suffix for the names of tests that need this disk. */
 export const NEEDS_LOOP_DISK = '(needs root, losetup, mkfs.ext4, e2fsck and chattr)';
 export const canFailDisk =
   process.platform === 'linux' && isRoot && hasPrograms('losetup', 'mkfs.ext4', 'e2fsck', 'chattr');
@@ -31,7 +31,7 @@ const run = (program: string, ...args: readonly string[]): string =>
 
 const SPARE_BYTES = 1 << 20;
 
-/** e2fsck says with exit 1 that it has mended something. */
+/** Runs e2fsck. Its exit code 1 only means that it repaired something. */
 const check = (device: string): void => {
   try {
     run('e2fsck', '-f', '-y', device);
@@ -56,8 +56,8 @@ const withCopyOf = <T>(image: string, look: (folder: string) => T): T => {
 
 export const failingDisk = (bytes: number): FailingDisk => {
   const memory = smallDisk(bytes + SPARE_BYTES);
-  // Whoever runs in a network namespace (`ip netns exec`) has copies of all mounts. What is unmounted here is so there, too,
-  // if it lies on a shared mount; a device that somebody still has mounted cannot be checked.
+  // Processes under `ip netns exec` hold copies of all mounts. A shared mount propagates our unmount to them, which is needed
+  // because a device that is still mounted anywhere cannot be checked.
   run('mount', '--make-shared', memory.path);
   const image = path.join(memory.path, 'image');
   const mounted = path.join(memory.path, 'mounted');

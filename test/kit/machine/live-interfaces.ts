@@ -1,6 +1,6 @@
 /**
- * Runs inside a network namespace of its own and listens there as telemetry does: on the loopback, on a tunnel without
- * Ethernet, and on interfaces that go down or are made anew. Prints one JSON document: datagrams heard, and the log.
+ * Runs in its own network namespace and captures as telemetry does: on the loopback, on a tunnel without Ethernet, and on
+ * interfaces that go down or are recreated. Prints one JSON document with the counts of captured datagrams and the log.
  */
 import { execFileSync } from 'node:child_process';
 import dgram from 'node:dgram';
@@ -59,7 +59,7 @@ const socket = dgram.createSocket('udp4');
 const send = (port: number, to: string): Promise<void> =>
   new Promise((resolve) => socket.send('x', port, to, () => resolve()));
 
-/** How many of the datagrams to `to` are heard before the last one, which goes to a port of its own. */
+/** Sends datagrams to `to` and returns how many were captured. A final datagram to `LAST_PORT` marks the end. */
 const count = async (heard: Heard, to: string, lastTo = to): Promise<number> => {
   const [before, last] = [heard.of(PORT), heard.of(LAST_PORT)];
   for (let i = 0; i < DATAGRAMS; i++) await send(PORT, to);
@@ -68,7 +68,7 @@ const count = async (heard: Heard, to: string, lastTo = to): Promise<number> => 
   return heard.of(PORT) - before;
 };
 
-/** Sends until something is heard again. */
+/** Sends datagrams until one is captured again. */
 const isBack = async (heard: Heard, to: string): Promise<void> => {
   const before = heard.of(WAKING_PORT);
   while (heard.of(WAKING_PORT) === before) {
@@ -82,7 +82,7 @@ const isSaid = (words: RegExp): Promise<void> => until(() => log.some((line) => 
 const TUNSETIFF = 0x400454ca;
 const IFF_TUN_NO_PI = 0x1001;
 
-/** The other end of a tunnel interface: as long as it is open, the interface sends. */
+/** Opens the user-space end of a TUN interface. The interface transmits only while that is open. */
 const openTunnel = (name: string): number => {
   const fd = openSync('/dev/net/tun', 'r+');
   const request = new Uint8Array(40);
@@ -157,7 +157,7 @@ flooded.watch();
 const dropped = flooded.dropped();
 flooded.close();
 
-/** Whether a socket on wire0 hears the interface of that name after `change`, which comes between two of its looks. */
+/** Whether a socket on wire0 still captures from the interface of that name after `change`, which happens between two of its checks. */
 const hearsAfter = async (change: (read: () => void) => void): Promise<boolean> => {
   const listening = openPacketSocket('wire0', { bufferBytes: 1 << 20, promiscuous: false });
   const frame = Buffer.alloc(FRAME_BYTES_MAX);

@@ -19,7 +19,7 @@ const AGENT = path.join(ROOT, 'test/kit/machine/packet-agent.ts');
 /** Settings of a network stack, as /proc/sys/net names them. */
 type NetworkSettings = { readonly [name: string]: number | string };
 
-/** Commands of `ip`, each without its first word, by one process: a scene has some forty of them. */
+/** Runs `ip` commands, given without the leading `ip`, in one batch process, because a scene needs about forty. */
 export const configure = (namespace: string, ...commands: readonly string[]): void =>
   void runWith(commands.join('\n'), 'ip', '-n', namespace, '-batch', '-');
 
@@ -40,7 +40,7 @@ export class Namespace {
     open.add(this);
     this.configure('link set lo up');
     this.set({
-      // Addresses are there at once, without a search for duplicates.
+      // Turn off duplicate address detection, so that addresses are usable at once.
       'ipv6/conf/all/accept_dad': 0,
       'ipv6/conf/default/accept_dad': 0,
       // The listeners' backlog may be as long as they ask for.
@@ -48,7 +48,7 @@ export class Namespace {
     });
   }
 
-  /** At the first question: many namespaces only forward, or run other programs. */
+  /** The agent starts at the first `ask`, because many namespaces only forward or run other programs. */
   #startAgent(): ChildProcess {
     const words = ['netns', 'exec', this.name, process.execPath, '--no-warnings', AGENT];
     const agent = spawn('ip', words, { stdio: ['pipe', 'pipe', 'inherit'] });
@@ -56,7 +56,7 @@ export class Namespace {
     return agent;
   }
 
-  /** Runs a program inside to its end; its output. Throws when it fails. */
+  /** Runs a program in the namespace and returns its output. Throws if it fails. */
   exec(command: string, ...args: readonly string[]): string {
     return run('ip', 'netns', 'exec', this.name, command, ...args);
   }
@@ -87,13 +87,13 @@ export class Namespace {
     });
   }
 
-  /** Requests for a connection that its listeners had no room for, since it was made. */
+  /** The number of connection requests that this namespace's listeners have dropped for lack of room (ListenDrops). */
   refusedByListeners(): number {
     const [names = '', values = ''] = this.exec('grep', 'TcpExt:', '/proc/net/netstat').split('\n');
     return Number(values.split(' ')[names.split(' ').indexOf('ListenDrops')]);
   }
 
-  /** True when one echo comes back. */
+  /** Whether a single ping is answered. */
   pings(from: string, to: string): boolean {
     try {
       this.exec('ping', '-n', '-q', '-c', '1', '-W', '1', '-I', from, to);
@@ -111,11 +111,11 @@ export class Namespace {
 }
 
 let count = 0;
-/** A namespace that nobody else has; its name ends with its role. */
+/** Creates a namespace with a unique name that ends in `role`. */
 export const fresh = (role: string): Namespace =>
   new Namespace(`cm${process.pid}-${count++}${role}`);
 
-/** A link between two namespaces; each end is named after the other namespace's role. */
+/** Connects two namespaces with a veth pair, whose ends are named `aName` and `bName`. */
 export const link = (a: Namespace, aName: string, b: Namespace, bName: string): void => {
   a.configure(
     `link add name ${aName} type veth peer name ${bName} netns ${b.name}`,
@@ -130,28 +130,28 @@ export const give = (to: Namespace, device: string, ...addresses: readonly strin
   );
 };
 
-/** Addresses of the attacker; the first of each family is the usual one. */
+/** The attacker's default address in each family. */
 export const ATTACKER = { 4: '10.77.0.1', 6: 'fd77::1' } as const;
 export const VICTIM = { 4: '10.77.9.2', 6: 'fd77:9::2' } as const;
-/** Further ones, for the edges of networks: 10.77.0.1..10 and fd77::1..a. */
+/** All of the attacker's addresses, for tests of subnet boundaries: 10.77.0.1..10 and fd77::1..a. */
 export const attackers = (family: 4 | 6, host: number): string =>
   family === 4 ? `10.77.0.${host}` : `fd77::${host.toString(16)}`;
 const HOSTS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] as const;
 
-/** Somebody harmless, beside the attacker. */
+/** The address of a harmless client. */
 export const CLIENT = '10.77.5.1';
 
 export type Scene = {
   readonly attacker: Namespace;
-  /** Behind the gateway, too; undefined without one. */
+  /** A harmless client that also reaches the victim through the gateway. Undefined without a gateway. */
   readonly client: Namespace | undefined;
-  /** Forwards between the two; undefined where they share a link. */
+  /** Routes between attacker and victim. Undefined if they share a link. */
   readonly gateway: Namespace | undefined;
   readonly victim: Namespace;
   readonly remove: () => void;
 };
 
-/** Lays out the scene; both sides listen at `ports`, TCP and UDP. */
+/** Creates the namespaces and links. Attacker and victim both listen on `ports`, for TCP and UDP. */
 export const scene = async (
   ports: readonly number[],
   { gateway: wantsGateway = false } = {},
@@ -201,7 +201,7 @@ const wire = ({ attacker, client, victim, gateway }: Omit<Scene, 'remove'>): voi
   }
 };
 
-/** How many of `sent` datagrams arrive; waits until they have, or nothing more can. `arrivesAt` is their port after a translation. */
+/** Sends `sent` datagrams and returns how many arrive, waiting about 100 ms for missing ones. `arrivesAt` is their port after NAT. */
 export const arrivals = async (
   sender: Namespace,
   receiver: Namespace,

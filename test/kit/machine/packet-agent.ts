@@ -1,6 +1,6 @@
 /**
- * Runs inside a network namespace and does what lines of JSON on its standard input say: listens, sends,
- * connects, counts. One line of answer a line.
+ * Runs inside a network namespace, where it listens, sends, connects and counts. Reads JSON commands from standard input and
+ * answers each with one line.
  */
 import dgram from 'node:dgram';
 import { flushCompileCache } from 'node:module';
@@ -54,7 +54,7 @@ const listenUdp = (family: 4 | 6, port: number): Promise<void> =>
     socket.bind(port, family === 4 ? '0.0.0.0' : '::', resolve);
   });
 
-/** A SYN that finds the backlog full looks like one that a firewall dropped; here it never is. */
+/** Large enough never to fill up, because a SYN dropped by a full backlog looks like one dropped by a firewall. */
 const BACKLOG = 65_535;
 
 const listenTcp = (family: 4 | 6, port: number): Promise<void> =>
@@ -77,7 +77,7 @@ const sendUdp = async (command: Extract<PacketCommand, { op: 'udp' }>): Promise<
   });
   let sent = 0;
   for (let k = 0; k < count; k++) {
-    // A firewall of the sender's own answers EPERM, one that rejects ECONNREFUSED and the like.
+    // Errors are expected: EPERM from the sender's own firewall, or ECONNREFUSED and the like from one that rejects.
     await new Promise<void>((resolve) =>
       socket.send(`${k}`, port, to, (fault) => {
         if (!fault) sent++;
@@ -100,7 +100,7 @@ const connect = (command: Extract<PacketCommand, { op: 'tcp' }>): Promise<string
       else socket.destroy();
       resolve(outcome);
     };
-    // After a stall of this process a timer is told of before an answer that came long ago.
+    // After this process stalls, timers fire before pending I/O. setImmediate lets an answer that has already arrived go first.
     const timer = setTimeout(() => setImmediate(() => finish('timeout')), timeoutMs);
     socket.once('connect', () => finish('open'));
     socket.once('error', (fault: NodeJS.ErrnoException) => finish(fault.code ?? fault.message));
@@ -109,8 +109,8 @@ const connect = (command: Extract<PacketCommand, { op: 'tcp' }>): Promise<string
 const FLOOD_LANES = 16;
 
 /**
- * `opened droppedMs beganMs`: connections that were made, when the first began that got no answer (-1: none), and when
- * the flood did, Unix time. Any other end of a connection is a fault.
+ * Returns `opened droppedMs beganMs`: the number of connections made, the time into the flood of the first unanswered attempt (-1
+ * if none), and the flood's start in Unix time. Throws if a connection fails in any other way.
  */
 const flood = async (command: Extract<PacketCommand, { op: 'flood' }>): Promise<string> => {
   const { from, to, port, sureMs, lastMs, restMs = 0 } = command;
@@ -157,7 +157,7 @@ const perform = async (command: PacketCommand): Promise<string | number> => {
   }
 };
 
-// It is killed in the end, when Node would leave the next one nothing of what it has compiled: half of the cost of an agent.
+// Node saves its compile cache at exit, but this process gets killed. Saving it now halves the cost of the next agent.
 flushCompileCache();
 for await (const line of createInterface({ input: process.stdin })) {
   const answer = await perform(JSON.parse(line) as PacketCommand).catch(

@@ -4,11 +4,11 @@ import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeSync } from 
 import { createServer } from 'node:net';
 import path from 'node:path';
 
-/** Below the range that the kernel gives to outgoing connections, which would take a free one meanwhile. */
+/** Below the kernel's ephemeral range, where an outgoing connection could take a port before the test listens on it. */
 const FIRST_PORT = 10_000;
 const PORTS = 20_000;
 const PORT_TRIES = 64;
-/** A file a port, with the process that has it: between asking and listening nobody else may be told the same. */
+/** Holds one lock file per port, with the owner's pid, so that no other test gets the port before the owner listens on it. */
 const FOLDER = '/tmp/cybermesh-ports';
 
 const taken = new Set<string>();
@@ -31,7 +31,7 @@ const isAlive = (pid: number): boolean => {
   }
 };
 
-/** True when the port is ours until this process ends. */
+/** Tries to reserve the port until this process exits, and returns whether it succeeded. */
 const reserve = (port: number): boolean => {
   const file = path.join(FOLDER, String(port));
   mkdirSync(FOLDER, { recursive: true });
@@ -47,7 +47,7 @@ const reserve = (port: number): boolean => {
   }
 };
 
-/** Frees what a process that is no more has left; the next one that asks may have it. */
+/** Removes the port's reservation if its owner is dead, so that a later caller can have it. */
 const forget = (port: number): void => {
   const file = path.join(FOLDER, String(port));
   try {
@@ -58,7 +58,7 @@ const forget = (port: number): void => {
   }
 };
 
-/** True when all of them are ours and nobody listens there. */
+/** Reserves `count` ports from `first`. Returns false if any is already reserved or in use. */
 const take = async (first: number, count: number): Promise<boolean> => {
   for (let port = first; port < first + count; port++) {
     if (!reserve(port)) {
@@ -70,10 +70,7 @@ const take = async (first: number, count: number): Promise<boolean> => {
   return true;
 };
 
-/**
- * The first of `count` ports of 127.0.0.1, one after the other, at which nobody listens now, and that no other test is
- * told while this process lives.
- */
+/** Reserves `count` consecutive free ports on 127.0.0.1 and returns the first. No other test gets them while this process lives. */
 export const freePorts = async (count: number): Promise<number> => {
   for (let attempt = 0; attempt < PORT_TRIES; attempt++) {
     const first = randomInt(FIRST_PORT, FIRST_PORT + PORTS - count);

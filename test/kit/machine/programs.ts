@@ -1,4 +1,4 @@
-/** Where a program lies that a test needs: on the PATH, or where Debian keeps PostgreSQL's servers. */
+/** Finds the programs that tests need, on the PATH or in Debian's PostgreSQL folders. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -27,7 +27,7 @@ export const programOf = (program: string): string | undefined =>
 export const hasPrograms = (...names: readonly string[]): boolean =>
   names.every((name) => inFolders(pathFolders(), name).length > 0);
 
-/** A Node on the PATH that is too old to run TypeScript, and not too old for the launcher: the system's, often. */
+/** Finds a Node on the PATH that is too old to run TypeScript but new enough for the launcher, as the system's often is. */
 export const olderNode = (): string | undefined =>
   inFolders(pathFolders(), 'node').find((file) => {
     const version = execFileSync(file, ['-p', 'process.versions.node'], { encoding: 'utf8' });

@@ -1,4 +1,4 @@
-/** A TCP proxy that a test can cut and heal: what stands between two validators. */
+/** A TCP proxy between two validators, which a test can cut and heal. */
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
 export type TcpProxy = {
@@ -8,7 +8,10 @@ export type TcpProxy = {
   /** Ends every connection and refuses new ones until `heal`. */
   cut(): void;
   heal(): void;
-  /** Carries nothing more on the open connections, not even their end, like a firewall that has lost its table. New ones pass. */
+  /**
+   * Silently stops forwarding on open connections, even their close, like a firewall that has lost its state table. New
+   * connections work.
+   */
   forget(): void;
   close(): Promise<void>;
 };

@@ -1,6 +1,6 @@
 /**
- * Runs programs to their end through one small shell. A process of the tests has hundreds of megabytes, and to fork it costs
- * ten times as much as most programs that lay out a network.
+ * Runs programs synchronously through one long-lived shell. A test process holds hundreds of megabytes, and forking it costs ten
+ * times as much as running most network setup commands.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import {
@@ -18,13 +18,13 @@ import { PATIENCE_MS } from '../test-run/patience.ts';
 
 type Shell = { readonly folder: string; readonly commands: number; readonly codes: number };
 
-/** Node's own pipes cannot be waited for without its event loop, so the shell is spoken to through named ones. */
+/** Uses named pipes, because Node's own pipes cannot be read without its event loop. */
 const openShell = (): Shell => {
   const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-shell-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   const [commands, codes] = [path.join(folder, 'commands'), path.join(folder, 'codes')];
   execFileSync('mkfifo', [commands, codes]);
-  // It outlives Ctrl-C, after which networks are removed, and ends when nobody can write commands any more.
+  // Detached, so that it survives Ctrl-C and can still remove the namespaces. It exits when the command pipe closes.
   spawn('sh', ['-c', 'exec sh < commands > codes'], {
     cwd: folder,
     stdio: 'ignore',
@@ -37,7 +37,7 @@ let shell: Shell | undefined;
 
 const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
-/** The output of a program that reads `input`. Throws with what it has complained of when it fails. Paths are absolute. */
+/** Runs a program with `input` on stdin and returns its stdout. Throws with its stderr if it fails. Paths must be absolute. */
 export const runWith = (input: string, ...words: readonly string[]): string => {
   shell ??= openShell();
   const { folder, commands, codes } = shell;

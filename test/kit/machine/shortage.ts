@@ -1,4 +1,4 @@
-/** A process that has no file descriptor left, as far as the files of one test are concerned. */
+/** Simulates running out of file descriptors, or I/O errors, for the files of one test. */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { type MockInstance, vi } from 'vitest';
@@ -41,7 +41,7 @@ export const shortOfFiles = async <T>(
     ...['open', 'readFile', 'readdir'].map((name) =>
       refusing(fs.promises, name, below, code, (fault) => Promise.reject(fault)),
     ),
-    // Streams open their files with this one.
+    // Streams open their files with the callback form of `fs.open`.
     refusing(fs, 'open', below, code, (fault, rest) =>
       setImmediate(rest.at(-1) as Calls[string], fault),
     ),

@@ -1,17 +1,17 @@
-/** A disk of its own for a test, small enough to be filled: a tmpfs. Needs root, as mounting does. */
+/** A tmpfs that is small enough for a test to fill. Mounting it needs root. */
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import { temporaryFolder } from '../node/processes.ts';
 import { isRoot } from './namespaces.ts';
 import { run } from './shell.ts';
 
-/** For the name of a test that needs it. */
+/** The suffix for the names of tests that need this disk. */
 export const NEEDS_ROOT = '(needs root)';
 export const canMount = process.platform === 'linux' && isRoot;
 
 export type SmallDisk = {
   readonly path: string;
-  /** Takes every byte that is left; what is on the disk already stays as it is. */
+  /** Uses up all free space, leaving existing files unchanged. */
   readonly fill: () => void;
   /** Gives back what `fill` took. */
   readonly free: () => void;
@@ -24,7 +24,7 @@ const PAGE_BYTES = 4096;
 
 const isFull = (fault: unknown): boolean => (fault as NodeJS.ErrnoException).code === 'ENOSPC';
 
-/** Into this file goes every byte that is left on its disk. */
+/** Appends to the file `ballast` until its disk is full. */
 export const fillWith = (ballast: string): void => {
   const file = openSync(ballast, 'a');
   try {

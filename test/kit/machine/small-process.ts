@@ -1,4 +1,4 @@
-/** The small process that starts programs for this one, seen from outside. */
+/** Inspects the helper process of native/spawner.ts (the "small process") through /proc. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import type * as Spawner from '#native/spawner.ts';
@@ -20,13 +20,13 @@ export const commandOf = (pid: string): string => {
   }
 };
 
-/** The small process of a process, where it has one. */
+/** Returns the pid of `parent`'s helper process, if it has one. */
 export const smallOf = (parent: number): number | undefined => {
   const found = readdirSync('/proc').find(
     (pid) =>
       /^\d+$/.test(pid) &&
       commandOf(pid).includes('spawner-process') &&
-      // Asleep, about to run, or waiting for the disk: not one that has ended.
+      // Match only the states sleeping, runnable and waiting for disk, to exclude zombies.
       new RegExp(`\\) [SRD] ${parent} `).test(statusOf(pid)),
   );
   return found === undefined ? undefined : Number(found);
@@ -40,8 +40,8 @@ export const holds = (pid: number, library: string): boolean =>
   readFileSync(`/proc/${pid}/maps`, 'utf8').includes(library);
 
 /**
- * A spawner for one test file, whose small process is the only one of this process. Test files share their modules, and a spawner whose
- * small process was killed at work never calls the library again.
+ * Kills any existing helper process and loads a fresh spawner for one test file. Test files share their modules, and a spawner
+ * whose helper was killed during a call never uses libnftables again.
  */
 export const ownSpawner = async () => {
   await until(() => {

@@ -5,15 +5,15 @@
 import koffi from 'koffi';
 
 export type Sandbox = {
-  /** Names of those that are allowed; all others fail with EPERM. */
+  /** The names of the allowed system calls. All others fail with EPERM. */
   readonly syscalls: readonly string[];
-  /** Numbers of those for which no socket can be made. */
+  /** The numbers of the address families for which `socket` fails. */
   readonly deniedFamilies: readonly number[];
 };
 
 const EPERM = 1;
 const EAFNOSUPPORT = 97;
-/** Of libseccomp's seccomp.h. */
+/** Constants from libseccomp's seccomp.h. */
 const ALLOW = 0x7fff0000;
 const failWith = (code: number): number => 0x00050000 | code;
 const EQUAL = 4;
@@ -53,7 +53,7 @@ const enter = ({ syscalls, deniedFamilies }: Sandbox): void => {
 };
 
 const [sandbox = '', ...words] = process.argv.slice(2);
-// Node closes its standard streams when another program takes its place, unless it is told not to.
+// Clear close-on-exec, which Node sets on its standard streams.
 for (const stream of [0, 1, 2]) control(stream, SET_FLAGS, 0);
 enter(JSON.parse(sandbox) as Sandbox);
 execute(words[0], [...words, null]);

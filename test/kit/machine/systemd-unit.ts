@@ -8,10 +8,10 @@ import path from 'node:path';
 import { launch, ROOT, type Running } from '../node/processes.ts';
 import type { Sandbox } from './systemd-sandbox.ts';
 
-/** A user whom nobody has, as `DynamicUser=` picks one. */
+/** An unused uid, like those that `DynamicUser=` picks. */
 const USER = 61_184;
 const SANDBOX = 'test/kit/machine/systemd-sandbox.ts';
-/** The first address families of Linux (include/linux/socket.h). */
+/** The number of address families in Linux (include/linux/socket.h). */
 const FAMILIES = 46;
 const FAMILY: ReadonlyMap<string, number> = new Map([
   ['AF_UNIX', 1],
@@ -21,7 +21,7 @@ const FAMILY: ReadonlyMap<string, number> = new Map([
   ['AF_PACKET', 17],
 ]);
 
-/** Restrictions that hold in `startUnit`. */
+/** The restrictions that `startUnit` applies. */
 export const APPLIED: ReadonlySet<string> = new Set([
   ...['DynamicUser', 'NoNewPrivileges', 'CapabilityBoundingSet', 'AmbientCapabilities', 'UMask'],
   ...['ProtectSystem', 'ProtectProc', 'RestrictAddressFamilies', 'SystemCallFilter'],
@@ -98,11 +98,11 @@ exec "$@"`;
 
 export type UnitStart = {
   readonly unit: string;
-  /** Its state folder, which is given to its user. */
+  /** The unit's state folder. Its owner is changed to the unit's user. */
   readonly state: string;
   /** Name of the network namespace in which it runs. */
   readonly netns: string;
-  /** What stands in its EnvironmentFile. */
+  /** The variables of its EnvironmentFile. */
   readonly settings: { readonly [variable: string]: string };
 };
 

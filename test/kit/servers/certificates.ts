@@ -1,4 +1,4 @@
-/** A certificate authority for tests, and what it signed: this machine as a server, and a client. Made by openssl. */
+/** Uses openssl to create a test CA, and certificates signed by it for a localhost server and a client. */
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -6,10 +6,10 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 const DAYS = '30';
-/** Words of openssl for the key of a new certificate. Of a curve: to find the primes of an RSA key takes longer than many a test. */
+/** openssl arguments for a new key. It is an elliptic-curve key, because generating an RSA key takes longer than many tests. */
 export const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-noenc'];
 
-/** Words of openssl that make `<name>.crt` and `<name>.key` for this machine, of no authority that anybody trusts. */
+/** openssl arguments that create a self-signed `<name>.crt` for localhost, and `<name>.key`. */
 export const selfSigned = (name: string): readonly string[] => [
   ...['req', '-x509', ...NEW_KEY, '-days', '2', '-subj', '/CN=localhost'],
   ...['-addext', 'subjectAltName=DNS:localhost', '-keyout', `${name}.key`, '-out', `${name}.crt`],
@@ -45,7 +45,7 @@ const signed = async (folder: string, name: string, subject: readonly string[]):
   await run('openssl', ['x509', '-req', '-in', request, ...signing, ...given]);
 };
 
-/** Makes them under `folder`, or finds the ones of the last time. */
+/** Creates the certificates in `folder`, or reuses those already there. */
 export const makeCertificates = async (folder: string): Promise<Certificates> => {
   const at = (name: string): string => path.join(folder, name);
   const keystore = at('server.pem');

@@ -1,4 +1,4 @@
-/** An OpenTelemetry collector as far as its HTTP receiver goes: keeps what it is sent, and answers as the test says. */
+/** A fake HTTP receiver of an OpenTelemetry collector. It records requests and responds as the test specifies. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
@@ -12,7 +12,7 @@ export type Received = {
 export type Collector = {
   readonly url: string;
   readonly received: readonly Received[];
-  /** Status and body of the next answers, to one path alone where it is given; 200 and `{}` at first. */
+  /** Sets the status and body of later responses, for the path `only` if given. The defaults are 200 and `{}`. */
   answer(status: number | 'never', body?: string, only?: string): void;
   close(): Promise<void>;
 };

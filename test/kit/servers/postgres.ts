@@ -1,6 +1,6 @@
 /**
- * A real PostgreSQL in a temporary folder, on a port of its own: started, stopped, killed and started again by
- * a test. Debian's server, which does not run as root: there it runs as the user `postgres`.
+ * A real PostgreSQL from Debian, in a temporary folder and on a free port, which a test can stop, kill and restart. It refuses to
+ * run as root, so under root it runs as the user `postgres`.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { chownSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ import { madeOnce } from '../test-run/once.ts';
 import { PATIENCE_MS } from '../test-run/patience.ts';
 import { selfSigned } from './certificates.ts';
 
-/** For the name of a test that needs it. */
+/** The suffix for the names of tests that need PostgreSQL. */
 export const NEEDS_POSTGRES = '(needs postgres)';
 export const hasPostgres =
   process.platform === 'linux' &&
@@ -27,7 +27,7 @@ export type PostgresServer = {
   /** With user and password. */
   readonly url: string;
   readonly password: string;
-  /** The authority of its certificate (PEM file): its own. */
+  /** The server's self-signed certificate (PEM file), which clients also use as the CA. */
   readonly certificate: string;
   readonly settings: DatabaseSettings;
   /** Removes every table. */
@@ -36,7 +36,7 @@ export type PostgresServer = {
   readonly execute: (sql: string, database?: string) => Promise<pg.QueryResult>;
   /** An orderly stop, which ends every session at once. */
   readonly down: () => Promise<void>;
-  /** kill -9 of the server's first process; its others follow it. */
+  /** Sends SIGKILL to the postmaster. Its child processes then exit by themselves. */
   readonly kill: () => Promise<void>;
   readonly up: () => Promise<void>;
   /** Ends the server and removes its folder. */
@@ -60,7 +60,7 @@ const owner = (): Owner => {
 
 const PASSWORD = 'p w#1';
 
-/** What initdb makes, made once for all servers of a run. */
+/** Runs initdb once for all servers of a test run. */
 const newCluster = (as: Owner): Promise<string> =>
   madeOnce('postgres-cluster', async (folder) => {
     const secret = join(folder, 'password');
@@ -72,10 +72,10 @@ const newCluster = (as: Owner): Promise<string> =>
     execFileSync(programOf('initdb')!, [...how, '-U', USER, ...where], options);
   });
 
-/** A copy of it, with a certificate of its own. */
+/** Copies initdb's data folder and adds a new certificate. */
 const makeCluster = async (folder: string, as: Owner): Promise<void> => {
   const data = join(folder, 'data');
-  // With owners and modes as they are: the server is strict.
+  // Preserve owners and modes, which the server checks.
   run('cp', '-a', join(await newCluster(as), 'data'), data);
   if (as.uid !== undefined) chownSync(folder, as.uid, as.gid!);
   execFileSync('openssl', selfSigned('server'), { ...as, cwd: data, stdio: 'pipe' });
@@ -86,12 +86,12 @@ const ended = (child: ChildProcess): Promise<unknown> =>
     ? Promise.resolve()
     : new Promise((resolve) => child.once('exit', resolve));
 
-/** Tests end its processes, and never the machine: what it has written is there without waiting for the disk. */
+/** fsync is off because tests only kill processes, and unsynced writes survive that. */
 const SETTINGS = ['shared_buffers=32MB', 'max_connections=40', 'ssl=on', 'fsync=off'].flatMap(
   (one) => ['-c', one],
 );
 
-/** `parent`: where its folder is made, for a disk of a test's own. */
+/** `parent` is where the server's folder is created, for example on a test's own disk. */
 export const postgresServer = async (
   settings: Partial<DatabaseSettings> = {},
   parent = tmpdir(),
@@ -120,7 +120,7 @@ export const postgresServer = async (
       await client.end().catch(() => undefined);
     }
   };
-  /** After a kill -9 the server refuses until the last of its old processes has gone. */
+  /** Retries, because after kill -9 the server refuses to start until all its old processes have exited. */
   const up = async (): Promise<void> => {
     for (const deadlineMs = performance.now() + PATIENCE_MS; ; await sleep(100)) {
       if (child === undefined || child.exitCode !== null) {

@@ -9,7 +9,7 @@ import { freePort } from '../machine/ports.ts';
 import { programOf } from '../machine/programs.ts';
 import { PATIENCE_MS } from '../test-run/patience.ts';
 
-/** For the name of a test that needs it. */
+/** The suffix for the names of tests that need Redis. */
 export const NEEDS_REDIS = '(needs redis-server)';
 export const hasRedis = programOf('redis-server') !== undefined;
 
@@ -25,7 +25,7 @@ export type RedisServer = {
   readonly close: () => Promise<void>;
 };
 
-/** `keeps`: what is written survives a kill. `more` are flags of its own; `parent` is where its folder is made. */
+/** With `keeps`, data survives a kill. `more` holds extra flags for redis-server, and `parent` is where its folder is created. */
 export const redisServer = async (
   keeps = true,
   { more = [], parent = tmpdir() }: { more?: readonly string[]; parent?: string } = {},
@@ -35,7 +35,7 @@ export const redisServer = async (
   const password = 'r w#1';
   const flags = [
     ...['--port', String(port), '--bind', '127.0.0.1', '--dir', folder, '--save', ''],
-    // What is written before its answer outlives a kill; only the end of the machine would want it synced.
+    // Redis writes before it answers, so the data survives a kill. Only a machine crash would need fsync.
     ...['--requirepass', password, '--appendonly', keeps ? 'yes' : 'no', '--appendfsync', 'no'],
     ...more,
   ];

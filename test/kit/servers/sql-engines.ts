@@ -1,9 +1,9 @@
-/** The SQL engines on which the contract of persistence is tested, alike. */
+/** The SQL engines that all run the same contract tests of persistence. */
 import { hasPostgres, NEEDS_POSTGRES, postgresServer } from './postgres.ts';
 import { type SqlServer, sqlServer } from './sql-server.ts';
 
 export const SQL_ENGINES: readonly {
-  /** Of the tests; names what they need. */
+  /** Goes into the names of the tests, and says what they need. */
   readonly name: string;
   readonly isThere: boolean;
   readonly start: () => Promise<SqlServer>;

@@ -14,7 +14,7 @@ export type SqlServer = {
   readonly settings: DatabaseSettings;
   /** Removes every table. */
   readonly wipe: () => Promise<void>;
-  /** Takes the port away, as a server that is restarted; `up` brings it back with its data. */
+  /** Closes the port, as during a server restart. `up` reopens it with the same data. */
   readonly down: () => Promise<void>;
   readonly up: () => Promise<void>;
   readonly close: () => Promise<void>;
