@@ -1,9 +1,9 @@
-/** A channel between a test and actors on any thread, which know of each other only its name. */
+/** A channel between a test and actors on any thread. They only need to share its name. */
 import { BroadcastChannel, MessagePort } from 'node:worker_threads';
 
 /**
- * For its first event a BroadcastChannel loads Node's HTTP client, which is where `MessageEvent` lives, in every
- * thread anew. So the listener is put on the port inside the channel, which hands on the bare data.
+ * On its first event in each thread, a BroadcastChannel loads Node's HTTP client, which defines `MessageEvent`. To avoid that,
+ * the listener is attached to the channel's internal port, which delivers the raw data.
  */
 export const openChannel = <T>(name: string, hear: (data: T) => void): BroadcastChannel => {
   const channel = new BroadcastChannel(name);

@@ -1,10 +1,10 @@
-/** Runs a core with the effects in a test's hands: a mailbox, timers and a clock, and no thread. */
+/** Runs an actor's core without a thread, with a simulated mailbox, timers and clock. The test handles the effects. */
 import type { Core, IoCommands } from '#runtime/actor.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
 
 export type Asked = { readonly kind: string; readonly [field: string]: unknown };
 
-/** What the world does with an effect; whatever is not named is ignored. */
+/** The test's effect handlers. Effects without a handler are ignored. */
 export type Hands = {
   readonly ask: (message: Asked, resume: Asked, deadlineMs: number | undefined) => void;
   readonly io: (command: string, argument: unknown) => void;
@@ -34,12 +34,12 @@ const lineOf = (one: Recorded): string | undefined => {
 export type Driver<Self> = {
   /** Unix milliseconds. */
   nowMs: number;
-  /** Into the core's mailbox; worked off by the next `send`, `advance` or `settle`. */
+  /** Queues a message for the core. `send` and `settle` process the queue, as does `advance` when a timer fires. */
   readonly deliver: (message: Self) => void;
   /** Answers an ask. */
   readonly answer: (resume: Asked, value: unknown) => void;
   readonly send: (message: Self) => void;
-  /** Works until nothing is left to do now. */
+  /** Processes messages and effects until none are left, without advancing the clock. */
   readonly settle: () => void;
   /** Moves the clock and fires what falls due, in order; `between` is called after each. */
   readonly advance: (ms: number, between?: () => void) => void;
@@ -135,7 +135,7 @@ export const coreDriver = <
   return driver;
 };
 
-/** Coordinated shutdown: what the core hands to its io on the way out. */
+/** Runs the core's `drain`, as a coordinated shutdown does, and returns its effects. */
 export const drained = <
   Config,
   State,

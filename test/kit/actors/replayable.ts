@@ -1,4 +1,4 @@
-/** What a crash report cannot bring back of a state or a message: functions that neither the core nor a fresh state has. */
+/** Finds functions in a state or message that a crash report cannot restore, because neither the core nor a fresh state has them. */
 import type { Actor } from '#runtime/actor.ts';
 import { cloneState } from '#runtime/flight/clone.ts';
 import { decodeValue, encodeValue } from '#runtime/flight/encode.ts';
@@ -6,7 +6,10 @@ import { functionAt, functionNames } from '#runtime/flight/functions.ts';
 
 const LIMITS = { valuesMax: 1e6, bytesMax: 1e9 };
 
-/** The places of such functions, `.machine.params.sign`; none where a replay runs as the actor did. Throws where no copy can be had. */
+/**
+ * Returns their paths, such as `.machine.params.sign`. An empty list means that a replay is faithful. Throws if the value cannot
+ * be cloned.
+ */
 export const lostFunctions = (core: object, config: unknown, value: unknown): readonly string[] => {
   const actor = { core } as unknown as Actor;
   const cloned = cloneState(value, LIMITS);

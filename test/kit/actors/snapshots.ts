@@ -1,4 +1,4 @@
-/** Snapshots of a system that nobody runs, for the report and the live view. */
+/** Made-up system snapshots, for tests of the report and the live view. */
 import type { TreeNode } from '#runtime/actor.ts';
 import type { Distribution, MetricsReading } from '#runtime/metrics/metrics.ts';
 import type { Snapshot } from '#runtime/metrics/snapshot.ts';

@@ -57,16 +57,16 @@ export type TestSystem = System & {
   end(): Promise<Stopped>;
 };
 
-/** The longer something takes, the less it matters to learn of it at once: whoever looks all the time delays what he waits for. */
+/** The polling interval grows with the time waited. Promptness matters less by then, and constant polling slows the awaited work. */
 const PAUSE_MS = { least: 5, most: 50, share: 0.05 };
 
 const pauseAfter = (waitedMs: number): number =>
   Math.min(PAUSE_MS.most, Math.max(PAUSE_MS.least, waitedMs * PAUSE_MS.share));
 
 /**
- * Resolves with the first value of `look` that is not undefined or false. `ms` is against what never comes, and no claim: what
- * takes milliseconds takes a minute on a machine that is full. `pauseMs`: between two looks, where what is looked for passes
- * quickly, or a look is dear.
+ * Polls `look` and resolves with its first value that is not undefined or false. `ms` only guards against a hang: milliseconds of
+ * work can take a minute on an overloaded machine. `pauseMs` sets a fixed interval, for short-lived conditions or expensive
+ * checks.
  */
 export const until = async <T>(
   look: () => T | undefined | false | Promise<T | undefined | false>,
@@ -83,12 +83,12 @@ export const until = async <T>(
   }
 };
 
-/** Configurations as the topology loader leaves them: through the actor's own schema, defaults filled in. */
+/** Parses each configuration with its actor's schema and fills in defaults, as the topology loader does. */
 const parsed = async <Spec extends ChildSpec>(spec: Spec): Promise<Spec> => {
   if (spec.kind === 'supervisor') {
     return { ...spec, children: await Promise.all(spec.children.map(parsed)) };
   }
-  // As the topology finds it: in the file beside the actor, or in the actor itself.
+  // Like the loader, look for the schema in the config.ts next to the actor, or else in the actor itself.
   const beside = new URL('config.ts', spec.module);
   const { config } = existsSync(beside)
     ? ((await import(beside.href)) as Pick<Actor, 'config'>)
@@ -96,7 +96,7 @@ const parsed = async <Spec extends ChildSpec>(spec: Spec): Promise<Spec> => {
   return config === undefined ? spec : { ...spec, config: await config.parseAsync(spec.config) };
 };
 
-/** Starts a system. Without a control socket and a thread in reserve unless `given` says otherwise. */
+/** Starts a system, by default without a control socket or a spare thread. */
 export const testSystem = async (
   root: SupervisorSpec | readonly ChildSpec[],
   given: Partial<Omit<SystemSpec, 'root'>> & { readonly dataDir?: string } = {},

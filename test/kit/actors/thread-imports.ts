@@ -1,4 +1,4 @@
-/** What a thread loads with some modules. All are loaded once, on one thread; whoever imports what says whose it is. */
+/** Finds the transitive imports of modules. All are loaded once on one thread, and the import graph shows what each one pulls in. */
 import { Worker } from 'node:worker_threads';
 
 const PROGRAM = `
@@ -34,13 +34,13 @@ const packageOf = (url: string): string | undefined =>
   /\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url)?.[1];
 
 export type Loaded = {
-  /** Names of the packages that a thread loads with these modules, in the order of the alphabet. */
+  /** The sorted names of the packages that these modules load. */
   readonly packagesOf: (modules: readonly URL[]) => readonly string[];
-  /** Node's own modules, in the order of the alphabet. */
+  /** The sorted names of the Node built-ins that these modules load. */
   readonly builtinsOf: (modules: readonly URL[]) => readonly string[];
 };
 
-/** `modules`: all that will be asked about. */
+/** `modules` must include every module that will be queried. */
 export const loadedWith = async (modules: readonly URL[]): Promise<Loaded> => {
   const importedBy = new Map<string, Set<string>>();
   for (const [importer, imported] of await importsWith(modules)) {
@@ -48,7 +48,7 @@ export const loadedWith = async (modules: readonly URL[]): Promise<Loaded> => {
   }
   const urlsOf = (of: readonly URL[]): readonly string[] => {
     const found = new Set(of.map((one) => one.href));
-    // A set goes on with what is added while it is read.
+    // Iterating over a Set also visits entries that are added along the way.
     for (const url of found) for (const one of importedBy.get(url) ?? []) found.add(one);
     return [...found];
   };

@@ -24,7 +24,7 @@ const places: readonly ActorPlace[] = ['shop', 'store'].map((name, index) => {
   return { index, path: name, name, actor: name, thread: index };
 });
 
-/** The memory that outlives both ends, and how an end is opened on it. */
+/** Creates the shared memory that outlives both actors, and a function that opens either mailbox on it. */
 const sharedBy = (shell: Shell, words: number, depthMax: number) => {
   const wakers = openWakers(new SharedArrayBuffer(wakersBytes(2)));
   const register = openRegister(new SharedArrayBuffer(registerBytes(2)));
@@ -104,7 +104,7 @@ export const openWorld = (words: number, depthMax: number) => {
       );
     }
   };
-  /** The end dies: what it has written is published by its next life. */
+  /** Kills one actor. Its unpublished writes are left for its next incarnation to publish. */
   const kill = (index: number): void => {
     for (let k = dirty.length - 1; k >= 0; k--) if (dirty[k]![0] === index) dirty.splice(k, 1);
     register.end(index, 'down');

@@ -1,9 +1,9 @@
-/** Reads from the API of a node as a patient client does. */
+/** Reads from a node's API, retrying while it is busy. */
 import { until } from '../actors/system.ts';
 
 const BUSY = 503;
 
-/** On a busy machine an actor may answer the API late: it says so, and is asked again. Throws what else is refused. */
+/** Retries on 503, which the API returns when an actor answers late on a busy machine. Throws on any other status but 200. */
 export const answerOf = async <T>(url: string): Promise<T> => {
   const response = await until(async () => {
     const answer = await fetch(url);

@@ -7,11 +7,11 @@ import { programOf } from '../machine/programs.ts';
 /** False where it is not installed: `test.skipIf(!hasBrowser)('... (needs chromium)', ...)`. */
 export const hasBrowser = programOf('chromium') !== undefined;
 
-/** The same engine without the windows around it, where it is installed: a page takes a third of the processor time. */
+/** Prefers the headless shell, which has the same engine and needs a third of the CPU time per page. */
 const LIGHTEST = programOf('chromium-headless-shell') ?? programOf('chromium');
 
 export const openBrowser = (executablePath = LIGHTEST!): Promise<Browser> =>
-  // Root has no sandbox. The pages are our own.
+  // Chromium's sandbox does not work as root, and we only open our own pages.
   chromium.launch({ executablePath, args: ['--no-sandbox'] });
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
@@ -27,15 +27,15 @@ type Found = {
 const OF_COLOURS = ['color-contrast', 'link-in-text-block'];
 
 /**
- * What somebody could not use of a page: the rule, and the first part that breaks it. Of a page that has been looked at `colours`
- * are all that another colour scheme changes.
+ * Returns a page's accessibility violations, each with its rule and first offending element. After a full check, `colours` is
+ * enough to check the same page in another colour scheme.
  */
 export const barriersOn = async (
   page: Page,
   what: 'everything' | 'colours' = 'everything',
 ): Promise<readonly string[]> => {
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(AXE);
-  // Most of its time would go into describing the parts that are in order.
+  // Otherwise axe spends most of its time describing the elements that pass.
   const options = {
     resultTypes: ['violations'],
     ...(what === 'colours' && { runOnly: OF_COLOURS }),
@@ -44,7 +44,7 @@ export const barriersOn = async (
   return violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`);
 };
 
-/** Opens a page and waits for its live stream. The page shows its first overview earlier, and would miss what the node tells then. */
+/** Opens a page and waits for its live stream. The first overview appears earlier, and events sent in between would be missed. */
 export const gotoLive = async (page: Page, url: string): Promise<void> => {
   await Promise.all([page.waitForResponse('**/api/v1/live'), page.goto(url)]);
 };

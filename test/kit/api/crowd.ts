@@ -19,7 +19,7 @@ const statusOf = (port: number): Promise<number | undefined> =>
     }).on('error', () => resolve(undefined));
   });
 
-/** So many call at the same time, and again a while after each answer; every fourth never finishes its request. */
+/** Starts concurrent clients that repeat their request a while after each answer. A quarter of them never finish their request. */
 export const crowd = (port: number, clients: number): Crowd => {
   let isOver = false;
   let served = 0;

@@ -3,7 +3,7 @@
 export type Metric = {
   readonly type: string;
   readonly help: string;
-  /** By name and labels as written. */
+  /** Keyed by name and labels, exactly as they appear in the text. */
   readonly samples: Map<string, number>;
 };
 
@@ -19,7 +19,7 @@ const fail = (line: string, why: string): never => {
   throw new Error(`${why}: ${line}`);
 };
 
-/** Buckets of one actor count up to the last, which holds all. */
+/** Checks that each actor's buckets are cumulative, and that the last one equals `_count`. */
 const checkBuckets = (name: string, { samples }: Metric): void => {
   const last = new Map<string, number>();
   for (const [key, value] of samples) {

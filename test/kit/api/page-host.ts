@@ -1,4 +1,4 @@
-/** The dashboard over an API whose answers are made up: what a page does with very much to show needs no node. */
+/** Serves the dashboard with a fake API, so that pages with a lot of data can be tested without a node. */
 import type { ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import fastify from 'fastify';
@@ -23,7 +23,7 @@ const ADDRESS_10 = 10 << 24;
 const addressOf = (k: number): string =>
   [24, 16, 8, 0].map((bits) => ((ADDRESS_10 + k) >> bits) & 255).join('.');
 
-/** Number `k`, the newest is 0. */
+/** Makes policy number `k`, where 0 is the newest. */
 export const policyAt = (k: number, atMs: number): PolicyView => {
   const id = `policy-${k}`;
   const [action, targets, anomaly] = ['drop', [addressOf(k)], `anomaly-${k}`];
@@ -89,11 +89,11 @@ const pageOf = (count: number, atMs: number, query: URLSearchParams): PolicyList
 
 export type PageHost = {
   readonly url: string;
-  /** Paths that the page has asked for, without their queries; the stream and its files are not among them. */
+  /** The API paths that the page has requested, without query strings. The live stream and static files are left out. */
   readonly asked: string[];
-  /** Of what was answered, not compressed. */
+  /** The total uncompressed size of the responses. */
   readonly sentBytes: () => number;
-  /** Sends an overview to whoever listens, a second or `afterMs` after the last one by the node's clock. */
+  /** Sends an updated overview to all live streams, dated `afterMs` (default one second) after the previous one. */
   readonly tell: (change: Partial<OverviewView['stages']>, afterMs?: number) => void;
   readonly close: () => Promise<void>;
 };

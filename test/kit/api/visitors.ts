@@ -3,12 +3,12 @@ import { isMainThread, Worker, workerData } from 'node:worker_threads';
 
 const PATHS = ['blocks/latest', 'dashboard/overview', 'anomalies', 'validators', 'policies'];
 const REQUEST_MS = 2000;
-/** Busy, not swamped: what they cost is taken from what is watched. */
+/** Keeps the load moderate, because the requests take CPU time from the node under test. */
 const PAUSE_MS = 500;
 
 const visit = async (port: number): Promise<never> => {
   for (;;) {
-    // A refused or broken request is what happens to visitors while the API restarts.
+    // Requests are expected to fail while the API restarts.
     await Promise.allSettled(
       PATHS.map(async (path) => {
         const signal = AbortSignal.timeout(REQUEST_MS);
@@ -20,7 +20,7 @@ const visit = async (port: number): Promise<never> => {
   }
 };
 
-/** Returns how to send them home. */
+/** Starts the requests, and returns a function that stops them. */
 export const sendVisitors = (port: number): (() => Promise<unknown>) => {
   const worker = new Worker(new URL(import.meta.url), { workerData: { port } });
   return () => worker.terminate();

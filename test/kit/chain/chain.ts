@@ -19,12 +19,12 @@ import { keys } from './chain-genesis.ts';
 export type TestChain = {
   readonly rules: Rules;
   readonly book: Agenda;
-  /** As execution reads them: those of records are on disk elsewhere. */
+  /** The state values that execution reads. Records (anomalies, evidence, nonces) are left out, because an executor keeps them on disk. */
   readonly values: Map<string, Uint8Array>;
   head: Version;
 };
 
-/** Every value that a chain of this test has written, by its hash: a tree has no more than that. */
+/** Every value that a test chain has written, keyed by hash, because the state tree stores only hashes. */
 const written = new Map<string, Uint8Array>();
 const keep = (changes: Iterable<readonly [string, Uint8Array | null]>): void => {
   for (const [, value] of changes)

@@ -21,7 +21,7 @@ export type CommittedChain = {
   readonly genesis: Genesis;
   /** The encoded list of `CommittedBlock` from this height on, as the executor answers `read`. */
   readonly read: (fromHeight: number, maxBlocks?: number) => Uint8Array;
-  /** Commits one more block; `repeated` is what a leader adds that no honest one would: known messages. */
+  /** Commits one more block. `repeated` adds already known transactions, which only a dishonest leader would do. */
   readonly grow: (txs: readonly Transaction[], repeated?: readonly Transaction[]) => Block;
 };
 

@@ -1,4 +1,4 @@
-/** Commits one block after another in the folder that it is given, and says each height, until it is killed. */
+/** Commits blocks in the given folder and prints each height, until it is killed. */
 import { writeSync } from 'node:fs';
 import { testGenesis } from './chain-genesis.ts';
 import { committedChain } from './committed-chain.ts';

@@ -1,4 +1,4 @@
-/** One good signed message of every control kind, and many that are signed together. */
+/** Builds valid signed control messages of every kind, singly or as a signed batch. */
 import { crypto } from '#native/crypto.ts';
 import type { KeyPair } from '#proto/crypto.ts';
 import { encodePolicyRule } from '#proto/policy.ts';

@@ -1,4 +1,4 @@
-/** Dispatch of one validator on a real chain store and a bus that a test holds in its hands. */
+/** Runs one validator's dispatch actor with a real chain store and a bus that the test controls. */
 import { config, type DispatchConfig } from '#actors/dispatch/config.ts';
 import { dispatchCore } from '#actors/dispatch/core.ts';
 import { io } from '#actors/dispatch/io.ts';
@@ -13,9 +13,9 @@ import { type Desk, deskAt, type TestBus } from './test-bus.ts';
 
 export type DispatchHost = {
   readonly state: State;
-  /** What went in and out, as lines. */
+  /** One line per received message and outgoing effect. */
   readonly transcript: string[];
-  /** Looks at the chain and the bus again and works until nothing is left to do now. */
+  /** Polls the chain and the bus again, and processes everything pending without advancing the clock. */
   readonly work: () => void;
   readonly advance: (ms: number) => void;
   /** Advances while the executor answers no question about its state. Those whose deadline passes meanwhile time out. */
@@ -31,7 +31,7 @@ type World = {
   readonly adapter: IoAdapter<Commands>;
   readonly driver: () => Driver<Self>;
   readonly transcript: string[];
-  /** The long poll of the chain that waits. */
+  /** The pending long poll for new blocks. */
   read: Read | undefined;
   stalled: Stalled[] | undefined;
 };
@@ -77,7 +77,7 @@ const stall = (world: World, ms: number, work: () => void): void => {
   work();
 };
 
-/** `keyFile` is the absolute path of the validator's key; with `signatures` it verifies. */
+/** `keyFile` is the absolute path of the validator's key. Dispatch verifies with `signatures`. */
 export const dispatchHost = async (
   name: string,
   keyFile: string,

@@ -1,4 +1,4 @@
-/** The executor with its real store in a folder, driven by hand: what it is asked it answers at once. */
+/** Runs the executor synchronously under the test's control, with its real store in a folder. */
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,15 +17,15 @@ type Question = { readonly kind: string; readonly [field: string]: unknown };
 export type Answer = { readonly [field: string]: unknown };
 
 export type ExecutorHost = {
-  /** Sends a question and gives its answer; undefined while there is none. */
+  /** Sends a question and returns its answer, or undefined if the answer is deferred. */
   readonly ask: (message: Question, atMs?: number) => Answer | undefined;
-  /** Answers to questions that had none at first, since the last time. */
+  /** Returns the deferred answers that have arrived since the last call. */
   readonly later: () => readonly Answer[];
   readonly tell: (message: Self, atMs?: number) => void;
-  /** Everything that it did since the last time, answers and store commands left out. */
+  /** Returns the effects since the last call, except replies and store commands. */
   readonly effects: () => readonly Recorded[];
   readonly state: State;
-  /** False: commands of the store wait until `flush`. */
+  /** While false, store commands are queued until `flush`. */
   storing: boolean;
   readonly flush: () => void;
   readonly close: () => void;
@@ -35,7 +35,7 @@ export const freshFolder = (): string => mkdtempSync(join(tmpdir(), 'cybermesh-'
 
 const nothing = (): void => {};
 
-/** A port that delivers into `mailbox`; what the executor does not use rejects. */
+/** An IoPort that delivers into `mailbox`. The `system` and `pool` calls, which the executor does not use, reject. */
 export const portOf = <Self_ extends { readonly kind: string }>(
   dataDir: string,
   genesis: Genesis,

@@ -1,4 +1,4 @@
-/** Ingest with a bus, a chain and a clock that a test holds in its hands. */
+/** Runs the ingest actor with a bus, a chain and a clock that the test controls. */
 import { executor } from '#actors/executor/protocol.ts';
 import { config } from '#actors/ingest/config.ts';
 import { ingestCore } from '#actors/ingest/core.ts';
@@ -24,21 +24,21 @@ export type IngestHost = {
   readonly driver: Driver<Self>;
   /** Content hashes (hex) that the chain has. */
   readonly known: Set<string>;
-  /** Tells to replica and executor, and reports, in order. */
+  /** The messages sent to the replica and the executor, and the reports submitted for signing, in order. */
   readonly seen: Recorded[];
   readonly logged: Recorded[];
   readonly counters: { [name: string]: number };
-  /** What went in and out, as lines. */
+  /** One line per received message and outgoing effect. */
   readonly transcript: string[];
-  /** The newest committed mark of a topic's only partition. */
+  /** The last committed offset of a topic's only partition. */
   readonly mark: (topic: string) => number;
-  /** Appends to a topic and lets ingest work; the offset. */
+  /** Appends a record to a topic, lets ingest process it, and returns its offset. */
   readonly append: (topic: string, value: Uint8Array) => number;
   readonly message: (tx: Transaction) => number;
   /** The records from `offset` on come again, as after the topic was recreated. */
   readonly redeliver: (topic: string, offset: number) => void;
   readonly send: (message: Self) => void;
-  /** `timeMs`: of the block that they are for. */
+  /** Takes transactions for a block with the timestamp `timeMs`. */
   readonly take: (maxTransactions?: number, timeMs?: number) => readonly Transaction[];
   /** Moves the clock and fires what is due. */
   readonly advance: (ms: number) => void;
@@ -72,7 +72,7 @@ const question = (world: World, message: Asked, resume: Asked): void => {
   world.driver().answer(resume, { known: ids.map((id) => world.known.has(hex(id))) });
 };
 
-/** As Redis would: the first to come is kept, the others see it. */
+/** Imitates Redis: the first claim of a nonce is stored, and is returned to later claimants. */
 const shared = ({ nonces }: World, claim: NonceClaim | null): SeenNonce | null => {
   if (claim === null || nonces === undefined) return null;
   const seen = nonces.get(claim.key);
@@ -124,7 +124,7 @@ export const ingestHost = (
   settings: Partial<ReturnType<typeof config.parse>> = {},
   genesis: Genesis = testGenesis(),
   verify?: Verify,
-  /** What several hosts of one validator share, if they do. */
+  /** A nonce store shared by several hosts of one validator. */
   nonces?: Map<string, SeenNonce>,
   /** A real executor that answers the questions about the chain, instead of `known`. */
   chain?: ExecutorHost,
@@ -176,7 +176,7 @@ export const ingestHost = (
   };
 };
 
-/** What stands in the DLQ: code and place of each letter. */
+/** Lists the dead letters as `<error code>@<source offset>`. */
 export const letters = (host: IngestHost): readonly string[] =>
   recordsIn(host.bus, TOPICS.dlq).map(
     ({ headers }) => `${headers['error-code']}@${headers['source-offset']}`,

@@ -1,9 +1,9 @@
-/** The fixed keys of the test chain as files, for what reads its key from disk. */
+/** Writes the test chain's fixed keys to files, for code that reads its key from disk. */
 import { createPrivateKey } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** RFC 8410: what stands before the 32 bytes of the seed. */
+/** The DER bytes that precede the 32-byte seed (RFC 8410). */
 const PKCS8_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 /** Writes the key with that seed (see `chain-genesis.ts`) and gives the absolute path. */

@@ -106,7 +106,7 @@ export const policyTx = (over: Partial<PolicyRule> = {}, stamp: Stamp = {}): Tra
   bytes: encodePolicyEvent(policyOf(over, stamp)),
 });
 
-/** What a detector saw of an address, and `more` of it. */
+/** A detector's evidence about the address `source`. `more` adds further facts. */
 export const evidenceTx = (
   source: string,
   { counter = 1, tsMs = GENESIS_TIME_MS + 1000 }: Pick<Stamp, 'counter' | 'tsMs'> = {},
@@ -127,7 +127,7 @@ const voteOf = (key: KeyPair, view: number, block: string): Vote => {
   return { ...vote, signer: validatorIdOf(key), signature: key.sign(voteBytes('test', vote)) };
 };
 
-/** Two votes in one view: for one block, the same one convicts nobody. */
+/** Evidence of two votes in one view. With `other` = 'aa' both are for the same block, which proves no misbehaviour. */
 export const twoVotesTx = (key: KeyPair, view: number, other = 'bb'): Transaction => ({
   kind: 'misbehaviour',
   bytes: encodeMisbehaviour({

@@ -1,4 +1,4 @@
-/** One honest policy proof, and for each check of a proof a forgery that only this check can tell from it. */
+/** One valid policy proof, and for each proof check a forgery that only that check detects. */
 import fc from 'fast-check';
 import { crypto } from '#native/crypto.ts';
 import { utf8 } from '#proto/bytes.ts';
@@ -41,7 +41,7 @@ export const proof: CommitProof = {
 };
 export const honest: Forgery = { bytes: encodeCommitProof(proof), claim };
 
-/** The honest bytes with one of them changed, whichever and however. */
+/** The valid proof with an arbitrary change to one byte. */
 export const flipped: fc.Arbitrary<Uint8Array> = fc
   .tuple(fc.nat({ max: honest.bytes.length - 1 }), fc.integer({ min: 1, max: 255 }))
   .map(([at, mask]) => honest.bytes.with(at, honest.bytes[at]! ^ mask));
@@ -54,7 +54,7 @@ const forged = (over: Partial<CommitProof>, overClaim: Partial<PolicyClaim> = {}
 });
 const withAnchor = (over: Partial<AnchorProof>): Forgery =>
   forged({ anchor: { ...proof.anchor, ...over } });
-/** A header that stands on the anchor, or pretends to. */
+/** A child header of `anchor`. `over` can make it invalid. */
 const nextOn = (anchor: Header, over: Partial<Header> = {}): Header => ({
   ...second.header,
   parentHash: blockHash(anchor, crypto),
@@ -66,7 +66,7 @@ const certified = (anchor: Header, next: Header): Forgery =>
 const otherChain = (): Forgery => {
   const anchor = { ...first.header, chainId: 'another' };
   const next = nextOn(anchor, { chainId: 'another' });
-  // The committee serves two chains and signs for ours: its signatures hold, the blocks are not ours.
+  // The committee serves two chains. Its signatures are valid for our chain id, but the blocks belong to the other chain.
   const anchorQc = qcOf(anchor, undefined, genesis.chainId);
   const nextQc = qcOf(next, undefined, genesis.chainId);
   return withAnchor({ anchor, anchorQc, next, nextQc });

@@ -1,4 +1,4 @@
-/** A writer of protobuf bytes that shares nothing with the product: for golden messages. */
+/** A protobuf encoder for golden messages, independent of the product's code. */
 export const varint = (value: bigint): number[] => {
   const bytes: number[] = [];
   let rest = BigInt.asUintN(64, value);
@@ -12,7 +12,7 @@ export const varint = (value: bigint): number[] => {
 
 const tag = (number: number, wireType: number): number[] => varint(BigInt(number * 8 + wireType));
 
-/** int64, int32, uint32 and bool alike. */
+/** Encodes an int64, int32, uint32 or bool field. */
 export const int = (number: number, value: number | bigint | boolean): number[] => [
   ...tag(number, 0),
   ...varint(BigInt(value)),

@@ -1,4 +1,4 @@
-/** A small chain with everything that SQL shows, and the io adapter of a projector over a database. */
+/** A small chain with every kind of data in the SQL projection, and a projector's io adapter. */
 import { config, type PersistenceConfig } from '#actors/persistence/config.ts';
 import type { Database } from '#actors/persistence/database.ts';
 import { io } from '#actors/persistence/io.ts';
@@ -12,7 +12,7 @@ import { anomalyTx, policyTx } from './messages.ts';
 
 export const genesis = testGenesis();
 
-/** Four blocks: an anomaly and a policy, the anomaly again beside another, a policy removed, nothing. */
+/** Commits four blocks: an anomaly and a policy; a new anomaly and a repeat of the first; the policy's removal; an empty block. */
 export const sqlChain = async (folder = freshFolder()): Promise<CommittedChain> => {
   const first = anomalyTx({}, { counter: 1 });
   const chain = await committedChain(genesis, [[first, policyTx({}, { counter: 1 })]], folder);
@@ -26,7 +26,7 @@ export const sqlChain = async (folder = freshFolder()): Promise<CommittedChain> 
   return chain;
 };
 
-/** Another one of the same genesis. */
+/** A different chain with the same genesis. */
 export const otherChain = (): Promise<CommittedChain> =>
   committedChain(genesis, [[], [anomalyTx({ src_ip: '198.51.100.99' }, { counter: 5 })]]);
 
@@ -34,10 +34,10 @@ export const ackRecord = (value: Uint8Array, offset = 0): BusRecord => ({
   ...{ partition: 0, offset, timestampMs: 0, key: 'k', value, headers: {} },
 });
 
-/** For tests of other things than deadlines: a busy machine keeps a statement waiting for longer than a user would. */
+/** Long timeouts for tests that are not about timeouts, because a busy machine can delay a statement longer than a user would wait. */
 const PATIENT = { leaseMs: 120_000, statementTimeoutMs: 120_000 };
 
-/** The io adapter with its mailbox and what it said in the log. */
+/** Opens the io adapter, and also returns its mailbox and its log lines (`said`). */
 export const sqlAdapter = async (
   url: string,
   settings: Partial<PersistenceConfig> = {},
@@ -55,7 +55,7 @@ export const sqlAdapter = async (
   return { ...adapter, mailbox, said };
 };
 
-/** Every row of every table, with the order taken out. */
+/** Dumps every row of every table, sorted so that dumps can be compared. */
 export const dumpOf = async (database: Pick<Database, 'query'>): Promise<string> => {
   const tables = [...PROJECTED_TABLES, 'acks', 'genesis'];
   const rows = [];

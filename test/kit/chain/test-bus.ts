@@ -1,10 +1,10 @@
-/** A bus of one partition a topic, in memory, that several cores of a test may share. */
+/** An in-memory bus with one partition per topic. Several actor cores in a test may share it. */
 import { type BusRecord, encodeRecords } from '#runtime/bus/record.ts';
 import type { Asked, Driver } from '../actors/core-driver.ts';
 
 export type TestBus = {
   readonly topics: Map<string, BusRecord[]>;
-  /** What publishers are told from now on. */
+  /** The outcome of every publish from now on. */
   outcome: 'ok' | 'unavailable' | 'too-large';
   /** A topic that is unavailable whatever `outcome` says. */
   away?: string | undefined;
@@ -31,12 +31,12 @@ export const appendTo = (
   return offset;
 };
 
-/** The counter of one consumer: its long polls and its marks. */
+/** One consumer's connection to the bus: its long polls and its committed offsets (`marks`). */
 export type Desk = {
   readonly marks: Map<string, number>;
-  /** Answers fetch and publish; false: another question. */
+  /** Handles `fetch` and `publish`. Returns false for any other question. */
   readonly ask: (message: Asked, resume: Asked) => boolean;
-  /** Serves the polls for which something has come. */
+  /** Answers the pending polls that have new records. */
   readonly serve: () => void;
   /** The open poll of a topic starts from `offset`, as after a restart. */
   readonly rewind: (topic: string, offset: number) => void;

@@ -1,4 +1,4 @@
-/** Good messages of every kind of the wire, signed with keys that never change. */
+/** Valid ai.* wire messages of every kind, signed with fixed keys. */
 import { crypto, keyPairFromSeed } from '#native/crypto.ts';
 import { type AnomalyPayload, encodeAnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { KeyPair } from '#proto/crypto.ts';

@@ -24,7 +24,7 @@ import {
 } from './wire-messages.ts';
 
 export type WireScenario = {
-  /** Of the check whose absence lets the message through. */
+  /** The name of the check without which the message would be accepted. */
   readonly check: string;
   readonly title: string;
   readonly code: WireErrorCode;

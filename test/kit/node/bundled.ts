@@ -1,4 +1,7 @@
-/** Programs that tests start get the product's modules from the bundle, as users' programs do. They start for less than from the sources. */
+/**
+ * Makes programs that tests start load the product's modules from the bundle, as users' programs do. That starts faster than the
+ * sources.
+ */
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { madeBundle } from '#runtime/bundle/folder.js';

@@ -1,6 +1,6 @@
 /**
- * What a node says of a campaign of attacks when nothing befalls it: the measure for tests that disturb one. The run is made
- * once for all of them.
+ * A fault-free run of a node on a campaign of attacks, as the reference for tests that inject faults. It runs once and is shared
+ * by all of them.
  */
 
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
@@ -12,26 +12,26 @@ import { LOCAL_TOPOLOGY } from './local-node.ts';
 import { AT_FULL_SPEED, nodeStarter } from './whole-node.ts';
 import { withoutSql } from './without-sql.ts';
 
-/** Hosts that scan, one after the other, among other attacks; each is an incident at least. */
+/** The number of hosts that scan in turn, mixed with other attacks. Each causes at least one incident. */
 const SCANNERS = 20;
 const EVERY_MS = 40;
 const CUT_BYTES = 7;
 const CAPTURE = 'campaign.pcap';
 const [STDOUT, STDERR] = ['stdout', 'stderr'];
-/** An anomaly that grows out of another one names it by an id that the detector's key is part of. */
+/** Comparable runs need the same keys, because a follow-up anomaly cites its predecessor by an id that depends on the detector's key. */
 const IDENTITY = ['keys', 'genesis.json', 'genesis.json.sha256'];
 
 export type CalmRun = {
-  /** The file. */
+  /** The path of the capture file. */
   readonly capture: string;
-  /** Of the stopped node. */
+  /** The data folder of the stopped node. */
   readonly dataDir: string;
-  /** What it wrote, asked for JSON. */
+  /** The node's output with `-o json`. */
   readonly stdout: string;
   readonly stderr: string;
-  /** What the detector says of it: content hashes, sorted. */
+  /** The sorted content hashes of the published anomalies. */
   readonly expected: readonly string[];
-  /** Lays the keys and the genesis of the undisturbed node into another data folder. */
+  /** Copies the keys and the genesis of the reference node into another data folder. */
   readonly giveIdentity: (dataDir: string) => void;
 };
 
@@ -45,7 +45,7 @@ const dataDirIn = (folder: string): string => path.join(folder, 'data');
 
 const make = async (folder: string): Promise<void> => {
   const capture = path.join(folder, CAPTURE);
-  // As of somebody whose disk was full, or who pressed Ctrl-C: its last packet is cut off.
+  // Truncate the last packet, as a full disk or Ctrl-C would.
   writeFileSync(capture, mixedCampaign(SCANNERS, EVERY_MS).subarray(0, -CUT_BYTES));
   const dataDir = dataDirIn(folder);
   const topology = withoutSql(LOCAL_TOPOLOGY, folder);

@@ -1,4 +1,4 @@
-/** A finite source through the command line, as a user would: a fresh data folder, one run to its end, its disks. */
+/** Runs a node on a finite source from the command line, in a fresh data folder, and reads the results from its files. */
 import path from 'node:path';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Report } from '#runtime/metrics/report.ts';
@@ -24,14 +24,14 @@ export type Read = {
 
 export type SourceRun = {
   readonly exitCode: number | null;
-  /** Of the whole process, start and stop included. */
+  /** The duration of the whole process, including startup and shutdown. */
   readonly tookMs: number;
-  /** It ended by itself: all that the source caused was acknowledged. */
+  /** Whether the node stopped by itself, after everything that the source caused was acknowledged. */
   readonly complete: boolean;
   readonly report: Report;
-  /** Standard error, line by line; what is no JSON has level 'raw'. */
+  /** The lines of standard error. Those that are not JSON get the level 'raw'. */
   readonly log: readonly LogLine[];
-  /** Undefined for sources that are no capture. */
+  /** Undefined unless the source is a capture. */
   readonly read: Read | undefined;
   readonly fates: Fates;
   readonly payloads: ReadonlyMap<string, AnomalyPayload>;
@@ -46,11 +46,11 @@ const readOf = (log: readonly LogLine[]): Read | undefined =>
   log.find(({ msg }) => msg === 'capture read') as (LogLine & Read) | undefined;
 
 export type SourceRunOptions = {
-  /** The run ends after so long at the latest, s; default 60. */
+  /** The run's time limit in seconds, 60 by default. */
   readonly forS?: number;
   /** Further `--set` lines. */
   readonly set?: readonly string[];
-  /** Sees the process as soon as it is there. */
+  /** Called with the process right after it is launched. */
   readonly watch?: (running: Running) => void;
 };
 
@@ -113,7 +113,7 @@ const rootProblems = ({ report, fates }: SourceRun): string[] => {
   if (stored.length !== VALIDATORS.length) problems.push(`${stored.length} chains on disk`);
   if (heads.size > 1) problems.push(`heads differ: ${[...heads].join(', ')}`);
   if (new Set(reported.map(([, root]) => root)).size !== 1) problems.push('reported roots differ');
-  // An empty chain stands at the genesis, which is no block.
+  // Skip empty chains: they are at the genesis, which is not stored as a block.
   for (const [name, { height, root }] of stored) {
     if (height > 0 && report.stateRoots[name] !== root)
       problems.push(`${name} reports another root`);
@@ -121,18 +121,18 @@ const rootProblems = ({ report, fates }: SourceRun): string[] => {
   return problems;
 };
 
-/** Lines of the log that a user would ask about, with what they tell beside. */
+/** Formats the log lines above the level info, with their extra fields. */
 export const warningsOf = ({ log }: SourceRun): readonly string[] =>
   log
     .filter(({ level }) => level !== 'info' && level !== 'debug')
-    // Peers that hear each other late: the machine was busy, and not with this.
+    // This warning only means that other load on the machine delayed the peers.
     .filter(({ msg }) => msg !== 'a peer is silent')
     .map(({ level, actor, msg, time: _, node: __, ...fields }) => {
       const beside = Object.keys(fields).length === 0 ? '' : ` ${JSON.stringify(fields)}`;
       return `${level} ${actor}: ${msg}${beside}`;
     });
 
-/** What does not add up between the topic, the dead letters, the chains and the acks; [] when all does. */
+/** Lists the inconsistencies between the topic, the dead letters, the chains and the acks. */
 export const discrepancies = (run: SourceRun): string[] => {
   const { fates, complete } = run;
   const { published, committed, rejected, open, policies, acks } = fates;

@@ -1,4 +1,4 @@
-/** The same facts of a stopped node's chain, from a validator's disk and from SQL, in words that can be compared. */
+/** Summarizes a stopped node's chain from a validator's disk or from SQL, in one format so that the two can be compared. */
 import path from 'node:path';
 import { type Database, EMBEDDED_FOLDER, openDatabase } from '#actors/persistence/database.ts';
 import { CHAIN_FILE, openChainFile } from '#native/chain-file.ts';
@@ -44,7 +44,7 @@ export const factsOfChain = (dataDir: string, validator = 'v1'): ChainFacts => {
 
 type Query = Pick<Database, 'query'>;
 
-/** The same of a database. */
+/** Reads the chain's facts from an SQL database. */
 export const factsOfDatabase = async (database: Query): Promise<ChainFacts> => {
   const rowsOf = async (text: string): Promise<readonly Record<string, Buffer | string>[]> =>
     (await database.query(text)).rows;
@@ -61,7 +61,7 @@ export const factsOfDatabase = async (database: Query): Promise<ChainFacts> => {
   };
 };
 
-/** The same of the embedded database of a stopped node. */
+/** Reads the chain's facts from the embedded database of a stopped node. */
 export const factsOfSql = async (dataDir: string): Promise<ChainFacts> => {
   const database = await openDatabase({
     url: 'embedded',

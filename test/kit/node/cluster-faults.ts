@@ -1,4 +1,4 @@
-/** What befalls a cluster, and when: moments of its progress, drawn from a seed. */
+/** Plans and injects faults in a cluster. They are drawn from a seed and timed by the number of committed anomalies. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '../actors/system.ts';
 import { type Random, random } from '../simulator/random.ts';
@@ -10,28 +10,28 @@ const PROCESSES = [...VALIDATORS, 'enforcer', 'detector'] as const;
 
 export type Fault = {
   readonly victim: 'broker' | 'database' | (typeof PROCESSES)[number];
-  /** It comes when so many anomalies are committed, and `more` since the fault before it. */
+  /** The fault is injected once `at` anomalies are committed in total, and `more` since the previous fault. */
   readonly at: number;
   readonly more: number;
-  /** So long nobody starts a service again. */
+  /** How long the broker or database stays down. */
   readonly downMs: number;
 };
 
-/** Faults of one lane come one after the other; lanes know nothing of each other. */
+/** The faults in one lane run in sequence. Lanes run independently of each other. */
 export type FaultPlan = {
   readonly lanes: readonly (readonly Fault[])[];
-  /** Later than this many committed none has to come: whatever still waits for more comes then. */
+  /** Once this many anomalies are committed, faults no longer wait for `more`. */
   readonly last: number;
 };
 
-/** What happened and when, for whoever has to read a failure. */
+/** Logs what happened and when, to help diagnose a failed test. */
 export type Chronicle = (text: string) => void;
 
 const FIRST_SHARE = 0.05;
 const LAST_SHARE = 0.8;
 const MORE_MAX_SHARE = 0.06;
 const DOWN_MAX_MS = 2500;
-/** Less than a block takes at the pace of the cluster. */
+/** The polling interval, which is shorter than the cluster's block interval. */
 const LOOK_MS = 250;
 
 const lane = (chance: Random, victims: readonly Fault['victim'][], total: number): Fault[] =>
@@ -39,13 +39,13 @@ const lane = (chance: Random, victims: readonly Fault['victim'][], total: number
     .map((victim) => ({
       victim,
       at: chance.int(Math.ceil(total * FIRST_SHARE), Math.ceil(total * LAST_SHARE)),
-      // Seldom 0: two at once.
+      // Occasionally 0, which injects two faults at once.
       more: chance.int(0, Math.ceil(total * MORE_MAX_SHARE)),
       downMs: chance.int(0, DOWN_MAX_MS),
     }))
     .toSorted((a, b) => a.at - b.at);
 
-/** The broker, the database and each process once, while `total` anomalies are committed. */
+/** Plans to kill the broker, the database and each process once, while `total` anomalies are committed. */
 export const faultPlan = (seed: number, total: number): FaultPlan => {
   const chance = random(seed);
   const victims = [['broker'], ['database'], PROCESSES] as const;
@@ -53,7 +53,7 @@ export const faultPlan = (seed: number, total: number): FaultPlan => {
   return { lanes, last: Math.ceil(total * LAST_SHARE) };
 };
 
-/** Kills a service, leaves it down for a while, and starts it again. */
+/** Kills the victim. The broker and the database are restarted here after `downMs`; `cluster` restarts its own processes. */
 const strike = async (run: ClusterRun, { victim, downMs }: Fault): Promise<void> => {
   switch (victim) {
     case 'broker':
@@ -76,7 +76,7 @@ const progress = (run: ClusterRun, least: number): number | undefined => {
   return committed >= least ? committed : undefined;
 };
 
-/** Resolves when all of it has happened and every service runs again. */
+/** Resolves when all faults have been injected and the broker and the database are up again. */
 export const inflict = async (run: ClusterRun, plan: FaultPlan, tell: Chronicle): Promise<void> => {
   await Promise.all(
     plan.lanes.map(async (faults) => {

@@ -1,4 +1,4 @@
-/** Six processes as `cluster` runs them, on a broker and a database of the test, and what they leave behind. */
+/** Runs the six processes of `cluster` against a test's broker and database, and reads what they have stored. */
 import { cpSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type pg from 'pg';
@@ -34,14 +34,14 @@ const KINDS = [
   { name: 'enforcer', kind: 'enforcer' },
   { name: 'detector', kind: 'detector' },
 ] as const;
-/** Few, and none in reserve. */
+/** Settings that give each process few threads and no spare one. */
 const THREADS = KINDS.flatMap(({ name, kind }) =>
   [NO_SPARE, ...FEW_THREADS_EACH[kind]].map((line) => `${name}.${line}`),
 );
 const PROCESSES = 6;
 
 export type Surroundings = {
-  /** Folder of the cluster; each process has one of its name in it. */
+  /** The cluster's folder, with a subfolder named after each process. */
   readonly data: string;
   readonly kafka: Kafka;
   readonly postgres: PostgresServer;
@@ -60,13 +60,13 @@ export type ClusterRun = Surroundings & {
 };
 
 export type ClusterOptions = {
-  /** As `--source` takes it. */
+  /** The value of `--source`. */
   readonly source: string;
   /** Lines of `--set`. */
   readonly set?: readonly string[];
-  /** Of the genesis, where they are not the usual ones. */
+  /** Overrides for the default genesis parameters. */
   readonly parameters?: Partial<Genesis['parameters']>;
-  /** Folder of a node whose detector's key is used: an anomaly that grows from another cites an id with it. */
+  /** The data folder of a node whose detector key to reuse. Follow-up anomalies cite ids that depend on this key. */
   readonly keysOf?: string;
 };
 
@@ -108,7 +108,7 @@ const writeGenesis = (data: string, parameters: Partial<Genesis['parameters']>):
   writeFileSync(pinFile(made.value.file), hex(configHash(genesis, crypto)));
 };
 
-/** Starts `cluster`; it is not ready yet. */
+/** Starts `cluster` without waiting for it to be ready. */
 export const startCluster = async (
   at: Surroundings,
   { source, set = [], parameters = {}, keysOf }: ClusterOptions,
@@ -148,7 +148,7 @@ export const startCluster = async (
 
 const COMPLAINTS_MAX = 80;
 
-/** The work, and where it fails what the six processes complained of, for whoever has to find out why. */
+/** Runs `work`. If it fails, throws an error with the last warnings and errors of the six processes. */
 export const withComplaints = async <T>(
   { running }: Pick<ClusterRun, 'running'>,
   work: () => Promise<T>,
@@ -168,16 +168,16 @@ export type Letter = { readonly code: string; readonly topic: string; readonly c
 
 /** What a run has left on the disks, the broker and the database. Lists of hashes and ids are sorted. */
 export type Traces = {
-  /** Content hashes in the chain of v1, each as often as it is there. */
+  /** The content hashes in the chain of v1, including duplicates. */
   readonly contents: readonly string[];
-  /** Of the chain of each validator. */
+  /** One entry per validator. */
   readonly facts: readonly ChainFacts[];
   readonly sql: ChainFacts;
   readonly sqlAcks: readonly string[];
-  /** Content hashes of the topic, each once. */
+  /** The distinct content hashes on the anomalies topic. */
   readonly published: readonly string[];
   readonly policies: readonly string[];
-  /** Failed ones with their codes. */
+  /** The ids of acknowledged policies. In `failed`, each is followed by its error code. */
   readonly acks: { readonly applied: readonly string[]; readonly failed: readonly string[] };
   readonly letters: readonly Letter[];
 };
@@ -208,7 +208,7 @@ const ackedIn = (records: readonly BusRecord[], result: 'applied' | 'failed'): s
     }),
   );
 
-/** Of a cluster that has been stopped; broker and database still run. */
+/** Reads the results of a stopped cluster. The broker and the database must still be running. */
 export const tracesOf = async (at: Surroundings): Promise<Traces> => {
   const chains = chainsOf(at);
   const topics = [TOPICS.anomalies, TOPICS.policyAcks, TOPICS.dlq];

@@ -1,4 +1,4 @@
-/** The command line within the process of a test: what it prints and its exit code, without a start of Node. */
+/** Runs the command line inside the test's process, to save starting Node. Returns its output and exit code. */
 import { main } from '#runtime/cli/dispatch.ts';
 
 export type Printed = { readonly code: number; readonly out: string; readonly err: string };

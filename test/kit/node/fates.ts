@@ -52,7 +52,7 @@ export const topicOf = (dataDir: string, topic: string): readonly TopicRecord[] 
   }));
 };
 
-/** What the detector said, however often it had to say it: content hashes (hex), each once, sorted. */
+/** The content hashes (hex) of all published anomalies, deduplicated and sorted. */
 export const publishedContents = (dataDir: string): readonly string[] => {
   const contents = topicOf(dataDir, TOPICS.anomalies).map(({ value }) => {
     const event = decodeAnomaly(value);
@@ -62,7 +62,7 @@ export const publishedContents = (dataDir: string): readonly string[] => {
   return [...new Set(contents)].toSorted();
 };
 
-/** One number from a file that a running node writes; 0 before there is anything. */
+/** Queries one number from a running node's SQLite file. Returns 0 if the file, table or row does not exist yet. */
 const numberIn = (file: string, sql: string): number => {
   if (!existsSync(file)) return 0;
   const db = openReadOnly(file);
@@ -116,7 +116,7 @@ export const idOf = (bytes: Uint8Array): string | undefined => {
   return messageId(event.value.producerId, event.value.contentHash, crypto);
 };
 
-/** What each published anomaly says, in the order of the topic; the first record of an id counts. */
+/** The payload of each published anomaly by id, in topic order. Later records with the same id are ignored. */
 export const payloadsOf = (dataDir: string): ReadonlyMap<string, AnomalyPayload> => {
   const payloads = new Map<string, AnomalyPayload>();
   for (const { value } of topicOf(dataDir, TOPICS.anomalies)) {
@@ -162,20 +162,20 @@ export const chainOfValidator = (dataDir: string, validator: string): readonly C
 export type Fates = {
   readonly published: readonly string[];
   readonly committed: readonly string[];
-  /** Id to the code of its dead letter. */
+  /** Maps each rejected anomaly's id to the error code of its dead letter. */
   readonly rejected: ReadonlyMap<string, string>;
   /** Published and neither committed nor rejected. */
   readonly open: readonly string[];
-  /** In a chain more than once. */
+  /** Committed more than once. */
   readonly twice: readonly string[];
-  /** In a chain and on no topic. */
+  /** Committed but never published. */
   readonly invented: readonly string[];
   readonly heads: {
     readonly [validator: string]: { readonly height: number; readonly root: string };
   };
   /** Heights at which two validators have different blocks. */
   readonly forks: readonly number[];
-  /** By id, as the chain wrote them last. */
+  /** The last committed state of each policy, by id. */
   readonly policies: ReadonlyMap<string, PolicyState>;
   readonly acks: { readonly applied: readonly string[]; readonly failed: readonly string[] };
 };

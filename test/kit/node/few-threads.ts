@@ -1,10 +1,9 @@
 /**
- * Actors that share threads, for tests that look at what a node does and not at its threads: each thread costs a fifth of a second
- * of a processor at every start, and fifteen megabytes. The threads of a topology as users start it are those of the tests that
- * kill them, and of the ones that do what a user does.
+ * Settings that make actors share threads, for tests that do not depend on the thread layout. Each thread costs 0.2 s of CPU time
+ * at every start, and 15 MB. Tests that kill threads or act as a user keep the default layout.
  */
 
-/** The `--set` lines that lay actors on the thread of another one; all by their paths. */
+/** Returns the `--set` lines that move actors onto a host actor's thread. All actors are given by path. */
 const sharing = (threads: { readonly [host: string]: readonly string[] }): readonly string[] =>
   Object.entries(threads).flatMap(([host, guests]) =>
     guests.map((guest) => `${guest}.thread=.${host}`),
@@ -19,23 +18,23 @@ const OF_DETECTION = [
   'signer',
 ].map((name) => `detection.${name}`);
 
-/** Of config/local.yaml: 7 instead of 12, for tests that need an API whose readers disturb nobody. */
+/** Runs config/local.yaml on 7 threads instead of 12, for tests in which API requests must not slow down other actors. */
 export const ONE_DETECTION_THREAD = sharing({ 'detection.telemetry': OF_DETECTION });
 
-/** Of config/local.yaml: 4 instead of 12. The embedded database and the validators keep theirs. */
+/** Runs config/local.yaml on 4 threads instead of 12. The embedded database and the validators keep their own. */
 export const FEW_THREADS = [
   ...ONE_DETECTION_THREAD,
   ...sharing({ bus: ['enforcer', 'feedback', 'audit', 'api', 'dashboard'] }),
 ];
 
-/** Of the files that `cluster` starts, by the names of its processes. */
+/** Thread sharing for the topologies that `cluster` starts, by kind of process. */
 export const FEW_THREADS_EACH = {
   validator: sharing({ bus: ['persistence', 'api'] }),
   enforcer: sharing({ bus: ['enforcer', 'api'] }),
   detector: sharing({ 'detection.telemetry': OF_DETECTION, bus: ['feedback', 'audit', 'api'] }),
 } as const;
 
-/** Of config/sites.yaml, of the center and of both sites. */
+/** Thread sharing for the center and both sites of config/sites.yaml. */
 export const FEW_THREADS_OF_SITES = sharing({
   bus: ['feedback', 'audit', 'api', 'dashboard'],
   'north.sensor.telemetry': ['features', 'ensemble', 'signer'].map(

@@ -40,10 +40,10 @@ export const ownPorts = async (): Promise<{ readonly set: string[]; readonly api
   return { set, apiPort };
 };
 
-/** For tests that end no thread: a spare one costs a second of a processor. */
+/** For tests that kill no thread. A spare thread costs a second of CPU time. */
 export const NO_SPARE = 'node.threads.spares=0';
 
-/** For tests that look at what comes of made-up attacks: to judge the ordinary traffic around them costs a tenth of a processor. */
+/** For tests that only need the synthetic attacks. Analysing the usual background traffic costs a tenth of a core. */
 export const LITTLE_TRAFFIC = 'detection.telemetry.config.source.ratePps=20';
 
 /** The `--set` lines of a source. */
@@ -54,7 +54,7 @@ export const sourceSet = (kind: string, file?: string): string[] => {
 
 export type Extra = { readonly name: string; readonly module: URL };
 
-/** The topology with actors of the test's own behind those that it names; their settings are those of the first. */
+/** Appends the test's own actors to the topology. They copy the settings of its first actor. */
 const withExtra = (topology: Topology, extra: readonly Extra[]): Topology => {
   const { root } = topology;
   const first = root.children.find((child) => child.kind === 'actor');
@@ -69,7 +69,7 @@ const withExtra = (topology: Topology, extra: readonly Extra[]): Topology => {
   return { ...topology, root: { ...root, children: [...root.children, ...lines] } };
 };
 
-/** The topology with other modules behind the actors of these names. */
+/** Replaces the modules of the actors named in `instead`. */
 const withInstead = <L extends Topology['root']['children'][number]>(
   line: L,
   instead: readonly Extra[],
@@ -80,7 +80,7 @@ const withInstead = <L extends Topology['root']['children'][number]>(
   return other === undefined ? line : { ...line, module: other.module };
 };
 
-/** How a node differs from the file. */
+/** How a test's node differs from the topology file. */
 type Variation = {
   readonly extra?: readonly Extra[];
   readonly instead?: readonly Extra[];

@@ -1,6 +1,6 @@
 /**
- * The embedded database as its first start makes it, made once for all tests: to make one costs a node three seconds of a
- * processor and half a gigabyte. Where nothing is prepared (a benchmark, a program), the node makes its own.
+ * An empty embedded database, created once for all tests, because creating one takes 3 s of CPU time and half a gigabyte. Outside
+ * a test run (in a benchmark, for example) the node creates its own.
  */
 import { cpSync, existsSync, mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,14 +10,14 @@ import { layNewDatabase } from '#actors/persistence/new-database.ts';
 import { madeOnce } from '../test-run/once.ts';
 import { isOfTests } from '../test-run/temporary.ts';
 
-/** Its folder. As a node does it: the first one for this user and version is made, all others are copies. */
+/** Returns the database's folder. As in a node, only the first database per user and version is built, and later ones are copies. */
 export const newDatabase = async (): Promise<string> => {
   const { signal } = new AbortController();
   const make = (folder: string): Promise<void> => layNewDatabase(path.join(folder, 'data'), signal);
   return path.join(await madeOnce('new-database', make), 'data');
 };
 
-/** Lays an empty database where the `persistence` of a node that never ran will look for it. */
+/** Copies the empty database to where the `persistence` actor of a new node will look for it. */
 export const giveDatabase = async (dataDir: string): Promise<void> => {
   const home = path.join(dataDir, 'persistence');
   if (!isOfTests(tmpdir()) || existsSync(home)) return;

@@ -1,4 +1,4 @@
-/** A node as an operator meets it: the local topology as a process, and the commands that speak to it. */
+/** Runs the local topology as a process and sends it commands, as an operator would. */
 import path from 'node:path';
 import { until } from '../actors/system.ts';
 import { PATIENCE_MS } from '../test-run/patience.ts';
@@ -11,17 +11,17 @@ import { launchCybermesh, type Running } from './processes.ts';
 export type OperatedNode = {
   readonly run: Running;
   readonly dataDir: string;
-  /** As http://127.0.0.1:9441/api/v1. */
+  /** The API's base URL, such as http://127.0.0.1:9441/api/v1. */
   readonly api: string;
   /** Its settings, as `--set=path=value`. */
   readonly sets: readonly string[];
-  /** `node runtime <command> ... -o json` with the settings of the node: what is printed. */
+  /** Runs `node runtime <command> ... -o json` with the node's settings, and returns the parsed output. */
   readonly json: <T>(...args: readonly string[]) => Promise<T>;
-  /** Ends it and waits. */
+  /** Sends SIGTERM and waits for the node to exit. */
   readonly stop: () => Promise<void>;
 };
 
-/** Without traffic, with ports of its own, ready to serve. */
+/** Starts a node without traffic on free ports, and resolves when its API is ready. */
 export const operatedNode = async (
   dataDir: string,
   extra: readonly string[] = [],

@@ -11,13 +11,13 @@ export const ROOT = fileURLToPath(new URL('../../../', import.meta.url)).replace
 export const NODE = path.join(ROOT, 'node_modules', '.bin', 'node');
 export const LAUNCHER = path.join(ROOT, 'runtime', 'index.js');
 
-/** Against what never ends, and no claim: a process is killed after so long, and words are no longer waited for. */
+/** Only guards against a hang, and is not a performance target. After this long a process is killed and `saw` gives up. */
 const PATIENCE_MS = 1_800_000;
 
 export type RunOptions = {
-  /** It is killed after so long; by default after as long as a test waits. */
+  /** The process is killed after this long, 30 minutes by default. */
   readonly limitMs?: number;
-  /** Which Node; default the pinned one. */
+  /** The Node executable. Defaults to the pinned one. */
   readonly node?: string;
   readonly cwd?: string;
   readonly env?: NodeJS.ProcessEnv;
@@ -43,7 +43,7 @@ export type Running = {
   readonly done: Promise<Finished>;
   /** Resolves when `pattern` has appeared in the output; rejects at the end of the process. */
   readonly saw: (pattern: RegExp) => Promise<void>;
-  /** To the whole group if it has one, else to the process. */
+  /** Signals the whole process group if it has its own, otherwise just the process. */
   readonly signal: (signal: NodeJS.Signals) => void;
   /** Writes to its standard input. */
   readonly type: (text: string) => void;
@@ -51,7 +51,7 @@ export type Running = {
 
 const LAST_WORDS = 8000;
 
-/** The end of what a process wrote; of its progress the newest line alone, so that what came before can be seen. */
+/** Returns the end of a process's output. Older progress lines are dropped, so that they do not crowd out the rest. */
 export const lastWords = (text: string): string => {
   const lines = text.split('\n');
   const isProgress = (line: string): boolean => line.includes('"msg":"progress"');
@@ -61,7 +61,7 @@ export const lastWords = (text: string): string => {
 };
 
 const running = new Set<Running>();
-// Whatever a test forgot ends with the tests.
+// Kill any process that a test left running.
 process.on('exit', () => {
   for (const one of running) one.signal('SIGKILL');
 });
@@ -69,7 +69,7 @@ process.on('exit', () => {
 const isCybermesh = ({ child }: Running): boolean => child.spawnargs.includes(LAUNCHER);
 let endedLast: Running | undefined;
 
-/** The function that it returns gives the last words of each CyberMesh process that still runs, and of the last that has ended since. */
+/** Returns a function that gives the end of the log of each running CyberMesh process, and of the last one to exit since this call. */
 export const watchNodes = (): (() => readonly string[]) => {
   endedLast = undefined;
   return () =>
@@ -89,7 +89,7 @@ export const killNodes = async (): Promise<void> => {
   await Promise.allSettled(nodes.map(({ done }) => done));
 };
 
-/** Waits for words in a growing text; `watchers` are called whenever it has grown. */
+/** Builds `saw`, which waits for a pattern in the output. `watchers` are called whenever the output grows. */
 const seer =
   (output: () => string, hasEnded: () => boolean, watchers: Set<() => void>): Running['saw'] =>
   (pattern) =>
@@ -175,11 +175,11 @@ export const launch = (
   return one;
 };
 
-/** `node runtime <args>` to its end. */
+/** Runs `node runtime <args>` and waits for it to exit. */
 export const cybermesh = (args: readonly string[], options: RunOptions = {}): Promise<Finished> =>
   launchCybermesh(args, options).done;
 
-/** `node runtime <args>`, still running. */
+/** Starts `node runtime <args>` without waiting for it. */
 export const launchCybermesh = (args: readonly string[], options: RunOptions = {}): Running =>
   launch(options.node ?? NODE, [LAUNCHER, ...args], options);
 

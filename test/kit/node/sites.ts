@@ -27,7 +27,7 @@ export type Sites = {
   readonly [S in SiteName]: Scene;
 } & {
   readonly center: Namespace;
-  /** The links of the center to the sites. */
+  /** Brings the links between the center and the sites up or down. */
   readonly connect: (isUp: boolean) => void;
   readonly start: (name: NodeName) => Running;
   readonly remove: () => void;
@@ -35,7 +35,7 @@ export type Sites = {
 
 const QUOTA = 6000;
 
-/** Each node has its keys; the genesis names them. */
+/** Creates each node's keys, and a genesis that lists them. */
 const genesisOf = (folder: string, parameters: Partial<Genesis['parameters']>): Genesis => {
   const keyOf = (node: NodeName, file: string): string =>
     hex(keyPairIn(path.join(folder, node, 'keys', file)).publicKey);
@@ -52,7 +52,7 @@ const genesisOf = (folder: string, parameters: Partial<Genesis['parameters']>): 
   };
 };
 
-/** What differs from the file on every network; the same for all three. */
+/** The overrides of config/sites.yaml that any deployment needs. All three nodes get the same ones. */
 const settingsOf = (folder: string, parameters: Partial<Genesis['parameters']>): string[] => {
   const genesis = genesisOf(folder, parameters);
   const file = path.join(folder, 'genesis.json');

@@ -29,7 +29,7 @@ export const apiPlaces = async (): Promise<Places> => ({
 export const dataOf = ({ folder }: ValidatorPlace, name: ValidatorName): string =>
   path.join(folder, name);
 
-/** Writes a genesis beside the others; returns how `start` is told of it. */
+/** Writes a genesis to `<name>.json` in the shared folder, and returns the `--set` lines that select it. */
 export const genesisSet = (
   { folder }: ValidatorPlace,
   name: string,
@@ -40,7 +40,7 @@ export const genesisSet = (
   return [`genesis.file=${file}`, `genesis.sha256=${hex(configHash(genesis, crypto))}`];
 };
 
-/** Each has an embedded bus of its own and a database that is not there: they share nothing but libp2p. */
+/** Each validator gets its own embedded bus and an unreachable database, so they communicate only over libp2p. */
 export const startValidator = (
   place: ValidatorPlace,
   name: ValidatorName,
@@ -64,7 +64,7 @@ export const startValidator = (
   return launchCybermesh(['start', 'config/validator.yaml', ...args]);
 };
 
-/** Puts a signed anomaly on the bus of a validator that does not run: it finds it at its start. */
+/** Puts a signed anomaly on the bus of a stopped validator, which finds it at its next start. */
 export const leaveAnomaly = async (
   place: ValidatorPlace,
   name: ValidatorName,
@@ -97,7 +97,7 @@ export type ReplicaStatus = {
   readonly standing: string;
 };
 
-/** What its API says of its replica; undefined where nothing answers. */
+/** Fetches the replica's status from a validator's API. Returns undefined if there is no answer. */
 export const replicaStatus = async (
   place: ValidatorPlace,
   name: ValidatorName,
@@ -112,6 +112,6 @@ export const replicaStatus = async (
   }
 };
 
-/** What `node runtime status` prints of it. */
+/** The output of `node runtime status` for a validator. */
 export const statusText = async (place: ValidatorPlace, name: ValidatorName): Promise<string> =>
   (await commandLine('status', '--data', dataOf(place, name))).out;

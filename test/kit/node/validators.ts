@@ -49,7 +49,7 @@ export const freePlaces = async (): Promise<Places> => ({
 const multiaddr = (port: number): string => `/ip4/127.0.0.1/tcp/${port}`;
 const actorOf = (name: string): URL => new URL(`../../../actors/${name}/actor.ts`, import.meta.url);
 
-/** One branch. `dial`: where it finds its peers, if not where they listen (a proxy between them). */
+/** One validator's supervision subtree. `dial` overrides the ports on which it reaches its peers, to go through a proxy. */
 export const validator = (
   name: ValidatorName,
   listen: Places,

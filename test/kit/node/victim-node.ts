@@ -1,4 +1,7 @@
-/** A whole node beside the victim of a scene, or inside: its packets, four validators on a loopback, its firewall. */
+/**
+ * Runs a whole node on a scene's victim or gateway. It captures the victim's packets, runs four validators on the loopback, and
+ * controls the victim's firewall.
+ */
 
 import type { Namespace, Scene } from '../machine/namespaces.ts';
 import { FEW_THREADS } from './few-threads.ts';
@@ -15,7 +18,7 @@ export const startInVictim = (
   set: readonly string[] = [],
 ): Promise<Running> => startIn(victim, 'wire', LOCAL_TOPOLOGY, dataDir, ttlS, set);
 
-/** The same on the gateway, as a sensor of its own: it sees what goes to the victim and tells the victim's firewall. */
+/** Starts the node on the gateway, as a separate sensor that sees the victim's traffic and controls the victim's firewall. */
 export const startInSensor = (
   { gateway, victim }: Scene,
   dataDir: string,

@@ -1,4 +1,4 @@
-/** A whole node as a user starts it, launcher and all, as often as a test wants to start it on the same data folder. */
+/** Starts a whole node through the launcher, as a user would, any number of times on the same data folder. */
 import { FEW_THREADS } from './few-threads.ts';
 import { LOCAL_TOPOLOGY, NO_SPARE, ownPorts } from './local-node.ts';
 import { launchCybermesh, type Running } from './processes.ts';
@@ -11,21 +11,21 @@ export type WholeNode = {
   readonly topology?: string;
 };
 
-/** What a start of a node publishes at most: anomalies a second. */
+/** The most anomalies per second that the node may publish in one run. */
 export type Pace = { readonly perSecondMax: number };
 
-/** As fast as it goes. */
+/** A limit high enough to have no effect. */
 export const AT_FULL_SPEED: Pace = { perSecondMax: 1000 };
 
 export type Start = (pace: Pace, more?: readonly string[]) => Running;
 
-/** Each call of what it resolves to starts the node again, on the same ports. */
+/** Resolves with a function that starts the node, on the same ports at each call. */
 export const nodeStarter = async (node: WholeNode): Promise<Start> => {
   const { set } = await ownPorts();
   const settings = [
     ...[NO_SPARE, ...FEW_THREADS],
     `node.dataDir=${node.dataDir}`,
-    // On a busy machine an engine that is late abstains, and the anomaly says so: another content.
+    // Otherwise an engine that is late on a busy machine would abstain, which changes the anomaly's content.
     'detection.ensemble.config.deadlineMs=600000',
   ];
   const sets = [...set, ...settings].map((one) => `--set=${one}`);

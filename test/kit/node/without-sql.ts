@@ -1,4 +1,4 @@
-/** Topologies for tests that do not look at SQL: the embedded database takes about a second of a processor at each start. */
+/** Topologies for tests that do not need SQL. The embedded database takes about a second of CPU time at each start. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from './processes.ts';

@@ -1,4 +1,4 @@
-/** A validator that lies with its own key: forged certificates, mangled messages, proposals that rest on nothing. */
+/** A Byzantine validator that holds only its own key. It sends forged certificates, corrupted messages and unjustified proposals. */
 
 import { hex } from '#proto/bytes.ts';
 import {
@@ -34,7 +34,7 @@ const heartbeatWith = (node: SimulatedNode, highQc: Qc, tc: Tc | null): Heartbea
   return { ...unsigned, signature: sign(heartbeatBytes(committee.chainId, unsigned)) };
 };
 
-/** A QC for a made-up block: of the own vote over and over, or with signatures of others out of thin air. */
+/** A QC for a made-up block. It repeats the attacker's own vote (`repeats`), or has fake signatures of the others. */
 export const forgedQc = (node: SimulatedNode, chance: Random, repeats: boolean): Qc => {
   const { committee, self, sign } = node.params;
   const view = node.machine.view + chance.int(0, 2);
@@ -57,7 +57,7 @@ const forgedTc = (node: SimulatedNode): Tc => {
   return { epoch: committee.epoch, view, claims, highQc: node.machine.genesisQc };
 };
 
-/** In its own turn: a block on any parent that others may still accept, whatever the rules want, and a vote for it. */
+/** As leader, proposes and votes for a block on any parent that the others might still accept, regardless of the rules. */
 export const baseless = (node: SimulatedNode, chance: Random, atMs: number): readonly Message[] => {
   const { machine, params } = node;
   const { committee, self, sign } = params;
@@ -118,7 +118,7 @@ const mangled = (chance: Random, captured: readonly Captured[]): Message | null 
   }
 };
 
-/** To those who want to catch up, half of the time: blocks left out, swapped bodies, another anchor. */
+/** Corrupts half of the replies to replicas that are catching up, by removing blocks, transactions, or the proof or its signatures. */
 export const distorted = (chance: Random, message: Message): Message => {
   if (chance.chance(0.5)) return message;
   if (message.kind === 'block-reply') {
@@ -135,7 +135,7 @@ export const distorted = (chance: Random, message: Message): Message => {
   return chance.pick(distortions)();
 };
 
-/** To a validator that asks whether its key is new: yes, whatever was known of it. */
+/** Confirms the asking validator's current incarnation, hiding any earlier one, so that its key appears new. */
 export const complicit = (asking: SimulatedNode | undefined, message: Message): Message => {
   if (message.kind !== 'incarnations' || asking === undefined) return message;
   const theirs = asking.machine.incarnations.get(asking.id);
@@ -143,7 +143,7 @@ export const complicit = (asking: SimulatedNode | undefined, message: Message): 
   return theirs === undefined ? message : { ...message, known: [theirs, ...others] };
 };
 
-/** One act of malice. */
+/** Sends one randomly chosen malicious message. */
 export const misbehave = (
   node: SimulatedNode,
   chance: Random,

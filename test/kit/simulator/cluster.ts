@@ -6,25 +6,25 @@ export type Cluster = {
   readonly nodes: readonly SimulatedNode[];
   /** Lets simulated time pass. */
   pass(milliseconds: number): void;
-  /** A client brings a transaction to these replicas, or to all. */
+  /** Submits a client's transaction to the given replicas, or to all. */
   bring(number: number, places?: readonly number[]): void;
   stop(place: number): void;
   restart(place: number): void;
-  /** Its data folder is gone; the next start finds none. */
+  /** Crashes the replica and deletes its data folder. */
   lose(place: number): void;
-  /** Its chain is gone, but not the record of its votes. */
+  /** Crashes the replica and deletes its chain, but keeps the record of its votes. */
   loseChain(place: number): void;
   standings(): readonly string[];
   cutOff(place: number): void;
   heal(): void;
-  /** What was said since the last call, without heartbeats: "v1 vote 1", in order. */
+  /** The proposals, votes and timeouts sent since the last call, in order, such as "v1 votes in 1". */
   said(): readonly string[];
   heights(): readonly number[];
   views(): readonly number[];
   violation(): unknown;
 };
 
-/** `late`: not started before `restart`. */
+/** The replicas in `late` do not start until `restart` is called. */
 export const cluster = (options: RunOptions, late: readonly number[] = []): Cluster => {
   const simulation = simulate(options);
   const { nodes, world, network, judge } = simulation;

@@ -1,4 +1,4 @@
-/** What goes wrong, and when: drawn from the seed before the run begins. */
+/** The simulator's faults and their schedule, drawn from the seed before the run begins. */
 
 import type { Event } from '#actors/replica/machine/events.ts';
 import { leads } from '#actors/replica/machine/state.ts';
@@ -28,7 +28,7 @@ export const FAULT_KINDS = [
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-/** At least three kinds. */
+/** Picks three to six kinds of fault. */
 export const drawFaults = (chance: Random): readonly FaultKind[] => {
   const kinds = new Set<FaultKind>();
   const count = chance.int(3, 6);
@@ -38,7 +38,7 @@ export const drawFaults = (chance: Random): readonly FaultKind[] => {
 
 type Schedule = (simulation: Simulation, faultsMs: number) => void;
 
-/** Windows of trouble within the fault phase. */
+/** Schedules `count` random intervals in the fault phase. `open` starts a fault and returns the function that ends it. */
 const windows = (
   { chance, at }: Simulation,
   faultsMs: number,
@@ -107,7 +107,7 @@ const crashes: Schedule = (simulation, faultsMs) => {
   windows(simulation, faultsMs, 5, 2_000, () =>
     restartLater(simulation, simulation.chance.pick(simulation.nodes)),
   );
-  // All at once, as when the process that holds them dies.
+  // Crash all replicas at once, as when their shared process dies.
   windows(simulation, faultsMs, 1, 500, () => {
     const restarts = simulation.nodes.map((node) => restartLater(simulation, node));
     return () => {
@@ -116,7 +116,7 @@ const crashes: Schedule = (simulation, faultsMs) => {
   });
 };
 
-/** Down the moment after it wanted to write: the write, and all that waits for it, never happens. */
+/** Crashes a replica just after it requests a write, so that the write and everything that waits for it are lost. */
 const lostFsync: Schedule = (simulation, faultsMs) => {
   const { hooks } = simulation.world;
   const { effect } = hooks;
@@ -138,7 +138,7 @@ const lostFsync: Schedule = (simulation, faultsMs) => {
   });
 };
 
-/** The executor alone: its forks are gone, its chain is not; the replica beside it lives on. */
+/** Restarts only the executor, which loses its forks but keeps its chain. The replica keeps running. */
 const executorRestarts: Schedule = ({ nodes, chance, at }, faultsMs) => {
   for (let number = 0; number < 12; number += 1) {
     const { ledger } = chance.pick(nodes);
@@ -193,7 +193,7 @@ const forge: Schedule = (simulation, faultsMs) => {
   }
 };
 
-/** What was once said is said again, to somebody, in the name of whoever said it. */
+/** Replays captured messages to random replicas, as if from the original sender. */
 const replay: Schedule = (simulation, faultsMs) => {
   const { nodes, chance, network, world } = simulation;
   for (let act = 0; act < 4 * ACTS; act += 1) {
@@ -223,7 +223,7 @@ const SCHEDULES: { readonly [K in FaultKind]: Schedule } = {
   replay,
 };
 
-/** Everything is over at `faultsMs`: links whole, clocks as they are, everybody up. */
+/** Schedules the faults. At `faultsMs` the network heals and all replicas are up again, but clock skew remains. */
 export const scheduleFaults = (
   simulation: Simulation,
   kinds: readonly FaultKind[],

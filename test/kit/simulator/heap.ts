@@ -1,4 +1,4 @@
-/** What happens next: by time, and in the order of scheduling where times are equal. */
+/** The simulator's event queue, ordered by time and then by the order of scheduling. */
 export type Scheduled = { readonly atMs: number; readonly order: number; readonly run: () => void };
 
 export type Heap = {

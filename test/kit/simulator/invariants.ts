@@ -1,4 +1,4 @@
-/** What must hold after every step, whatever the world does. The first thing that does not is the run's verdict. */
+/** Invariants that must hold after every step, under any faults. A run reports the first violation. */
 
 import type { Effect, IdentifiedBlock } from '#actors/replica/machine/events.ts';
 import type { AnchorProof } from '#proto/consensus/anchor.ts';
@@ -15,13 +15,13 @@ export type Invariants = {
   readonly hooks: Hooks;
   violation(): Violation | undefined;
   readonly evidence: { readonly offender: HashHex; readonly kind: string }[];
-  /** Heights that some honest replica has decided. */
+  /** The number of heights that some honest replica has decided. */
   heights(): number;
 };
 
 const BLOCKS_MAX = 64;
 const REMEMBERED_MAX = 64;
-/** What a validator could contradict itself in. */
+/** The kinds of message with which a validator could equivocate. */
 const SIGNED: ReadonlySet<Message['kind']> = new Set(['proposal', 'vote', 'timeout', 'heartbeat']);
 
 /** What was seen of one replica with one data folder, over its restarts. */
@@ -31,13 +31,13 @@ type Judge = {
   readonly byzantine: ReadonlySet<HashHex>;
   readonly only: string | undefined;
   found: Violation | undefined;
-  /** By height and by view: what was decided and certified, by anybody. */
+  /** The block decided at each height and the block certified in each view, by any honest replica. */
   readonly decided: Map<number, HashHex>;
   readonly certified: Map<number, HashHex>;
   readonly seen: Map<string, Seen>;
-  /** By instance: the data folder with which it signed first. */
+  /** For each instance, the number of the data folder with which it first signed. */
   readonly signedWith: Map<number, number>;
-  /** By signer and view; by signer the highest view given up. */
+  /** `votes` is keyed by signer and view. `gaveUp` holds the highest view in which each signer timed out. */
   readonly votes: Map<string, HashHex>;
   readonly gaveUp: Map<HashHex, number>;
   readonly anchors: { readonly view: number; readonly nextView: number }[];
@@ -54,7 +54,7 @@ const violate = (judge: Judge, invariant: string, detail: string): void => {
 
 const isHonest = (judge: Judge, node: SimulatedNode): boolean => !judge.byzantine.has(node.id);
 
-/** The true rules of certificates, whatever the machine under test believes. */
+/** Verifies certificates with the correct rules, even if the machine under test has mutated ones. */
 const trustOf = ({ machine }: SimulatedNode): Trust => {
   const { rules: _, ...trust } = machine.trust;
   return trust;
@@ -70,7 +70,7 @@ const checkQc = (judge: Judge, node: SimulatedNode, qc: Qc): void => {
   judge.certified.set(qc.view, qc.blockHash);
 };
 
-/** A TC of a view at or above the one that certified b1 has a signer in common with b1's voters, who knew QC(b0). */
+/** If b1 commits b0, any TC from b1's view onwards shares a signer with b1's voters. They knew QC(b0), so its highQc cannot be older. */
 const checkKnowledge = (
   judge: Judge,
   anchor: Judge['anchors'][number],
@@ -101,7 +101,7 @@ const seenOf = (judge: Judge, { index, losses }: SimulatedNode): Seen => {
   return fresh;
 };
 
-/** What is on disk is the measure: what was only in memory at a crash may be forgotten. */
+/** Compares with the persisted record, because state that was only in memory may be lost in a crash. */
 const checkSafety = (judge: Judge, node: SimulatedNode): void => {
   const { safety, started } = node.machine;
   if (!started) return;
@@ -203,7 +203,7 @@ const checkDecision = (
   if (judge.anchors.length > REMEMBERED_MAX) judge.anchors.shift();
 };
 
-/** `byzantine`: identities for which nothing is promised. `only`: judge by this invariant alone. */
+/** Validators in `byzantine` are exempt from the invariants. `only` restricts the checks to one invariant. */
 export const invariants = (byzantine: ReadonlySet<HashHex>, only?: string): Invariants => {
   const judge: Judge = {
     byzantine,

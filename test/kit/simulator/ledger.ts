@@ -21,7 +21,7 @@ import {
 } from '#proto/consensus/transaction.ts';
 import { simulatedCrypto as crypto } from './signatures.ts';
 
-/** What one transaction costs to hash, once for all replicas. */
+/** Caches transaction ids, so that each is hashed once for all replicas. */
 const ids = new WeakMap<Transaction, HashHex>();
 export const idOf = (tx: Transaction): HashHex => {
   const known = ids.get(tx);
@@ -42,7 +42,7 @@ export type Ledger = {
   /** Survives a crash. */
   readonly chain: CommittedWithProof[];
   readonly included: Set<HashHex>;
-  /** Does not. */
+  /** Is lost in a crash. */
   readonly forks: Map<HashHex, Executed>;
   readonly genesis: Header;
 };
@@ -103,7 +103,7 @@ export const build = (
   return block;
 };
 
-/** As the executor does: a parent that it does not know (any more) is no judgement. */
+/** As in the real executor, an unknown or forgotten parent makes a block 'unavailable' and not 'invalid'. */
 export const execute = (
   own: Ledger,
   hash: HashHex,

@@ -1,4 +1,4 @@
-/** Messages between instances: late, lost, doubled, out of order, cut off, or as a script says. */
+/** The simulated network. It delays, drops, duplicates and reorders messages, cuts links, or follows a script. */
 import type { Message } from '#proto/consensus/messages.ts';
 import type { HashHex } from '#proto/consensus/shape.ts';
 import type { SimulatedNode } from './node.ts';
@@ -10,9 +10,9 @@ export type Conditions = {
   duplicate: number;
   delay: number;
   reorder: number;
-  /** For one view: its votes reach one instance alone, which then cannot speak for a while. */
+  /** The probability that a view's votes reach only one instance, which then cannot send for a while. */
   withhold: number;
-  /** From instance to instance: nothing passes. */
+  /** The one-way links that drop everything, as named by `link`. */
   readonly cut: Set<string>;
 };
 
@@ -36,7 +36,7 @@ export const calm = (): Conditions => ({
 
 export const link = (from: number, to: number): string => `${from}>${to}`;
 
-/** In both directions between the two groups. */
+/** Cuts all links between the two groups, in both directions. */
 export const separate = (
   conditions: Conditions,
   group: readonly number[],
@@ -77,7 +77,7 @@ export const network = (
   const conditions = calm();
   const captured: Captured[] = [];
   const confidants = new Map<number, number>();
-  /** Who alone hears the votes of a view; NOBODY where they are not withheld. */
+  /** The only instance that receives a view's votes, or NOBODY if they are not withheld. */
   const confidantOf = (view: number): number => {
     const known = confidants.get(view);
     if (known !== undefined) return known;

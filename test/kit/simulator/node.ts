@@ -22,7 +22,7 @@ import { unreachable } from '#proto/result.ts';
 import { answerSync, build, commit, execute, headOf, idOf, type Ledger, ledger } from './ledger.ts';
 import { simulatedCrypto as crypto } from './signatures.ts';
 
-/** What survives a crash. A write is there when its fsync is done, and not a moment before. */
+/** The state that survives a crash. A write appears here only once its fsync has completed. */
 export type Disk = {
   record: DurableRecord | null;
   readonly blocks: Map<HashHex, StoredBlock>;
@@ -39,7 +39,7 @@ const newDisk = (index: number, number: number): Disk => ({
 });
 
 export type SimulatedNode = {
-  /** Place among the instances; twins share an identity. */
+  /** The index among all instances. Twins have different indexes but the same `id`. */
   readonly index: number;
   readonly name: string;
   readonly id: HashHex;
@@ -52,10 +52,10 @@ export type SimulatedNode = {
   readonly mempool: Map<HashHex, Transaction>;
   machine: State;
   alive: boolean;
-  /** Grows with every crash: what was under way before it comes to nothing. */
+  /** Incremented at every crash, which cancels the work scheduled before it. */
   life: number;
   skewMs: number;
-  /** Multiplies what its work takes. */
+  /** A factor on the duration of all its work. */
   slowness: number;
   held: { readonly after: number; readonly release: () => void }[];
   readonly timers: Map<TimerId, number>;
@@ -64,9 +64,9 @@ export type SimulatedNode = {
 
 export type World = {
   nowMs(): number;
-  /** After a delay with jitter of the world's own. */
+  /** Schedules `run` after exactly `delayMs` of simulated time. */
   later(delayMs: number, run: () => void): void;
-  /** Time that a piece of work takes, in milliseconds. */
+  /** Draws a random duration around `meanMs` for a piece of work. */
   cost(meanMs: number): number;
   transmit(from: SimulatedNode, to: HashHex | null, message: Message): void;
   readonly hooks: Hooks;
@@ -174,7 +174,7 @@ const perform = (node: SimulatedNode, world: World, effect: Effect): void => {
   }
 };
 
-/** One disk writes one thing after the other. */
+/** Every write takes the same time, so writes complete in order, as on a single disk. */
 const persist = (
   node: SimulatedNode,
   world: World,
@@ -284,7 +284,7 @@ const forward = (node: SimulatedNode, world: World, txs: readonly Transaction[])
   if (txs.length > 0) emit(node, world, null, { kind: 'forward', txs }, undefined);
 };
 
-/** Into the mempool, unless committed already; what a client brings is forwarded. */
+/** Adds transactions to the mempool unless they are already known or committed. Those from a client are also forwarded to the peers. */
 export const admit = (
   node: SimulatedNode,
   world: World,
@@ -315,7 +315,7 @@ export const boot = (node: SimulatedNode, world: World): void => {
   work(node, world, EXECUTE_MS, () => countPending(node, world));
 };
 
-/** Memory and unfinished writes are gone; the mempool is read again from the bus, which keeps it. */
+/** Discards memory and unfinished writes. The mempool is kept, because a real node would read it again from the bus. */
 export const crash = (node: SimulatedNode): void => {
   node.alive = false;
   node.life += 1;
@@ -324,7 +324,7 @@ export const crash = (node: SimulatedNode): void => {
   node.ledger.forks.clear();
 };
 
-/** Down, and what was on its disk is gone: the chain, the safety record, all. The key is not. */
+/** Crashes the node and erases its disk, including the chain and the safety record. It keeps its key. */
 export const loseFolder = (node: SimulatedNode): void => {
   loseChain(node);
   node.losses += 1;

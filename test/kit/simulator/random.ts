@@ -1,4 +1,4 @@
-/** Reproducible chance: mulberry32 (T. Ettinger, public domain). Same seed, same sequence, on every platform. */
+/** Seeded random numbers: mulberry32 (T. Ettinger, public domain). Same seed, same sequence, on every platform. */
 export type Random = {
   /** [0, 1) */
   real(): number;

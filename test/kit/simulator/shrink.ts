@@ -1,11 +1,11 @@
-/** From a failing run to a smaller one that fails in the same way: what a person wants to read. */
+/** Shrinks a failing run to a smaller one that fails in the same way and is easier to read. */
 import type { FaultKind } from './faults.ts';
 import { type RunOptions, run } from './simulator.ts';
 
 const fails = (options: RunOptions, invariant: string): boolean =>
   run(options).violation?.invariant === invariant;
 
-/** Every way to ask for less, the largest step first. */
+/** Lists the smaller variants of a run, largest reduction first. */
 const smaller = (options: RunOptions): RunOptions[] => {
   const { faults = [], transactions = 60, faultsMs = 20_000, twins = [] } = options;
   const without = (kind: FaultKind): RunOptions => ({

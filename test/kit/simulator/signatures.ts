@@ -1,4 +1,4 @@
-/** Crypto as cheap as a simulation needs it: nobody in it tries to forge what it does not hold. */
+/** Cheap, insecure signatures. They suffice because no simulated node tries to sign with another's key. */
 import { hash } from 'node:crypto';
 import type { Crypto, Sign } from '#proto/crypto.ts';
 

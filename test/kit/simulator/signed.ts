@@ -139,7 +139,7 @@ export const readyBy = (key: SimulatedKey, change: Partial<GenesisClaim> = {}): 
   return { ...claim, signer: idOfKey(key), signature: key.sign(readyBytes(claim)) };
 };
 
-/** Gathered by the first of them, in the order in which they are given. */
+/** A certificate gathered by the first key of `by`, with the attestations in the given order. */
 export const genesisCertificateBy = (
   by: readonly SimulatedKey[],
   change: Partial<GenesisClaim> = {},

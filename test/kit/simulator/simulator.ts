@@ -1,5 +1,5 @@
 /**
- * Deterministic simulation: the production machine on simulated disks, clocks and wires, all chance from one seed.
+ * Deterministic simulation: the production machine on simulated disks, clocks and links, with all randomness from one seed.
  * The same seed gives the same trace, event for event, and so the same hash.
  */
 import { createHash } from 'node:crypto';
@@ -31,25 +31,25 @@ import { type SimulatedKey, simulatedCrypto, simulatedKey } from './signatures.t
 export type RunOptions = {
   readonly seed: number;
   readonly n: number;
-  /** Validators (by place) of which a second instance runs with the same key. */
+  /** The indexes of the validators that run a second instance with the same key. */
   readonly twins?: readonly number[];
-  /** Place of the leader of a view; otherwise as in production. */
+  /** Returns the index of a view's leader. By default leaders are chosen as in production. */
   readonly leaders?: (view: number) => number;
   /** Groups of instances that hear only each other, until faults end. */
   readonly partitions?: readonly (readonly number[])[];
   readonly faults?: readonly FaultKind[];
   readonly mutant?: Partial<Rules>;
   readonly script?: Script;
-  /** Data folders that vanish, each with the process on it, which is back with an empty one after a while. */
+  /** At each `atMs`, the instance at `place` crashes and loses its data folder. It soon restarts with an empty one. */
   readonly losses?: readonly { readonly place: number; readonly atMs: number }[];
-  /** How long faults last, and how long the network then has to prove that it lives. Simulated time. */
+  /** The simulated duration of the faults, and the time allowed afterwards to show liveness. */
   readonly faultsMs?: number;
   readonly calmMs?: number;
   readonly transactions?: number;
   readonly eventsMax?: number;
-  /** Other times than in production: shorter views, more of them. */
+  /** Overrides the production limits, for example to get more and shorter views. */
   readonly limits?: Partial<Limits>;
-  /** Keys and their crypto; otherwise a cheap stand-in. */
+  /** Keys and their crypto implementation. The default is a cheap stand-in. */
   readonly keys?: { readonly pairs: readonly SimulatedKey[]; readonly crypto: Crypto };
   /** Judge by this invariant alone, and go on to the end after it is violated. */
   readonly only?: string;
@@ -57,7 +57,7 @@ export type RunOptions = {
 
 export type RunStats = {
   readonly events: number;
-  /** Delivered, by kind. */
+  /** The number of delivered messages, by kind. */
   readonly messages: { readonly [kind: string]: number };
   readonly heights: number;
   readonly viewChanges: number;
@@ -65,7 +65,7 @@ export type RunStats = {
   readonly crashes: number;
   readonly simulatedMs: number;
   readonly evidence: Invariants['evidence'];
-  /** Whether everything came to rest: no timers but the heartbeats', no view made. */
+  /** Whether the cluster became idle, with only heartbeat timers left and no new views. */
   readonly silent: boolean;
 };
 
@@ -83,14 +83,14 @@ export type Simulation = {
   readonly network: Network;
   readonly chance: Random;
   readonly byzantine: Set<HashHex>;
-  /** At an absolute simulated time. */
+  /** Schedules `run` at `timeMs` after the start of the simulation. */
   at(timeMs: number, run: () => void): void;
   crashes: number;
 };
 
 const START_MS = 1_700_000_000_000;
 const TRACE_MAX = 2_000;
-/** How long the calm lasts at a time: it ends when all is committed and at rest. */
+/** The fault-free phase runs in steps of this length, until everything is committed and idle. */
 const SETTLE_MS = 5_000;
 const CHAIN = 'simulated';
 const AWAY_MS = 500;
@@ -124,7 +124,7 @@ const paramsOf = (options: RunOptions): { readonly params: Params[]; readonly ru
   return { params, rules: { ...RULES, ...(leader ? { leader } : {}), ...options.mutant } };
 };
 
-/** A twin is faulty: it signs whatever its other instance has signed. */
+/** A twin is faulty: it keeps signing regardless of what its other instance has signed. */
 const SHAMELESS: Partial<Rules> = { standing: () => 'member', forgot: () => false };
 
 const instancesOf = (options: RunOptions): SimulatedNode[] => {
@@ -143,7 +143,7 @@ export const transaction = (number: number): Transaction => ({
   bytes: utf8(`transaction ${number}`),
 });
 
-/** As the bus does: to every validator, at its own time; sometimes only one gets it and must forward it. */
+/** Like the bus, delivers each transaction to every validator at a different time. Sometimes only one gets it and must forward it. */
 const scheduleTransactions = (simulation: Simulation, faultsMs: number, count: number): void => {
   const { chance, nodes, world } = simulation;
   for (let number = 0; number < count; number += 1) {
@@ -157,7 +157,7 @@ const scheduleTransactions = (simulation: Simulation, faultsMs: number, count: n
   }
 };
 
-/** Everybody gets it when the faults are over: whoever is honest must have committed it by the end. */
+/** The number of the transaction that all replicas get after the faults. Every honest one must commit it by the end. */
 const LAST = 1_000_000;
 
 const liveness = (simulation: Simulation): string | undefined => {
@@ -181,13 +181,13 @@ type Running = Simulation & {
   readonly judge: Invariants;
   readonly stats: { events: number; readonly messages: { [kind: string]: number } };
   readonly trace: string[];
-  /** Of the whole trace. */
+  /** The hash of the whole trace, including lines already dropped from `trace`. */
   hash(): string;
-  /** Runs what is due until then; stops early where `halt` says so. */
+  /** Runs the events due up to `timeMs`, or until `halt` returns true. */
   runUntil(timeMs: number, halt?: () => boolean): void;
 };
 
-/** A world at rest: nobody has booted, nothing is scheduled. */
+/** Creates a simulation in which no replica has booted and nothing is scheduled yet. */
 export const simulate = (options: RunOptions): Running => {
   const chance = random(options.seed);
   const nodes = instancesOf(options);

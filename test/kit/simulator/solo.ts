@@ -1,4 +1,7 @@
-/** One machine, fed by hand, with all that it says written down. It is the first validator of `signed.ts` by id. */
+/**
+ * A single consensus machine that takes events from a test and returns its effects. It is the validator of `signed.ts` with the
+ * lowest id.
+ */
 
 import {
   type Effect,
@@ -42,7 +45,7 @@ export type Solo = {
   readonly state: State;
   feed(event: Event, atMs?: number): readonly Effect[];
   hear(from: SimulatedKey, message: Message, atMs?: number): readonly Effect[];
-  /** Confirms what the last effects asked of disk and executor, until nothing is asked any more. */
+  /** Completes the disk and executor requests in `effects` and all that follow from them, and returns all effects. */
   serve(effects: readonly Effect[], atMs?: number): readonly Effect[];
 };
 
@@ -50,7 +53,7 @@ export const NOW_MS = genesis.timeMs + 1_000;
 
 export const NONCE = 'a1'.repeat(32);
 
-/** A peer that knows the machine's incarnation of this nonce. */
+/** A message in which the peer `key` confirms the machine's incarnation with this nonce. */
 export const confirmationBy = (key: SimulatedKey, nonce: HashHex) =>
   ({
     kind: 'message',
@@ -58,7 +61,7 @@ export const confirmationBy = (key: SimulatedKey, nonce: HashHex) =>
     message: { kind: 'incarnations', known: [incarnationBy(selfKey, nonce)], highQc: genesisQc },
   }) satisfies Event;
 
-/** Confirmed by all others, unless `isMember` is false. */
+/** Starts the machine. All peers confirm its incarnation, unless `isMember` is false. */
 export const solo = (
   durable: DurableRecord | null = null,
   blocks: readonly StoredBlock[] = [],

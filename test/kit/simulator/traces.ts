@@ -1,4 +1,4 @@
-/** The two histories of the consensus design that a wrong rule forks in, as scripts for the simulator. */
+/** Simulator scripts for the two scenarios from the consensus design in which a wrong rule causes a fork. */
 import type { Message } from '#proto/consensus/messages.ts';
 import type { Passage, Script } from './network.ts';
 import type { SimulatedNode } from './node.ts';
@@ -25,7 +25,7 @@ export const traceA = (seed: number): RunOptions => ({
   leaders: (view) => (view - 1) % 5,
   script: (from, to, message, elapsedMs) => {
     if (SIDES_A[from.name] === SIDES_A[to.name] || elapsedMs > HEALED_A_MS) return 'deliver';
-    // They have met before the partition: all are members of one committee.
+    // Let the initial handshake through, as if all had become members before the partition.
     if (message.kind === 'incarnations' && message.highQc.view === 0) return 'deliver';
     return message.kind === 'heartbeat' ? 'drop' : 'later';
   },
@@ -48,7 +48,7 @@ const viewOf = (message: Message): number => {
   }
 };
 
-/** Who may hear the votes of a view, by name, and from which view of its own on. */
+/** For each view, the only validator that receives its votes, and the view that it must have reached first. */
 const CONFIDANTS: {
   readonly [view: number]: { readonly name: string; readonly fromView: number };
 } = {

@@ -1,7 +1,7 @@
 /**
- * Twins (arXiv 2004.10617): a faulty validator is two honest instances of one key. A scenario gives each of the first
- * views a leader and splits the instances in two; after those views, or at last
- * when the split ends, everybody hears everybody.
+ * Twins (arXiv 2004.10617) models a faulty validator as two honest instances with one key. For each of the first views, a
+ * scenario picks a leader and partitions the instances in two. The partition heals after those views, or after `SPLIT_MS` at the
+ * latest.
  */
 import type { Message } from '#proto/consensus/messages.ts';
 import type { SimulatedNode } from './node.ts';
@@ -12,9 +12,9 @@ const VIEWS = 4;
 const SPLIT_MS = 10_000;
 
 export type TwinsScenario = {
-  /** By view from 1: place of the leader. */
+  /** The leader's index for each view, starting with view 1. */
   readonly leaders: readonly number[];
-  /** By view from 1: bit i says on which side instance i is. */
+  /** A bit mask for each view, starting with view 1. Bit i gives the side of instance i. */
   readonly sides: readonly number[];
   /** Whether timeouts cross the split: views then end although no side has a quorum. */
   readonly timeoutsCross: boolean;
