@@ -6,7 +6,7 @@ import { usableFiles } from './inspect.ts';
 import { logFault } from './logs/rotation.ts';
 
 const faultOf = (source: SourceConfig): string | undefined => {
-  if ('follow' in source) return logFault(source.path);
+  if ('follow' in source) return logFault(source);
   if (source.kind !== 'pcap' && source.kind !== 'flows') return undefined;
   const usable = usableFiles(source);
   return usable.ok ? undefined : usable.error;

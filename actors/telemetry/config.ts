@@ -162,7 +162,9 @@ const log = {
   path: z
     .string()
     .min(1)
-    .describe('The log file, relative to the working directory; it need not exist yet'),
+    .describe(
+      'The log file, relative to the working directory; it need not exist yet. A * in its name stands for a date',
+    ),
   follow: z
     .boolean()
     .default(true)

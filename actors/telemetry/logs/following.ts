@@ -1,5 +1,4 @@
 /** The lines of one log over all its rotations, and how far they have been read. */
-import { existsSync } from 'node:fs';
 import { pause } from '#native/pause.ts';
 import { isShortage } from '#native/shortage.ts';
 import type { LogConfig } from '../config.ts';
@@ -124,7 +123,7 @@ async function* written(
   log.placeAt = (offset) => file.place(offset, false) ?? before;
   for await (const chunk of file.chunks()) {
     if (chunk !== 'quiet') yield { kind: 'lines', lines: lines.push(chunk) };
-    else yield { kind: piece.isCurrent || existsSync(log.path) ? 'quiet' : 'missing' };
+    else yield { kind: file.isMissing() ? 'missing' : 'quiet' };
   }
   if (how.signal.aborted || file.isOutdated()) return;
   if (file.isUnlinked() && (yield* goesOnInCopy(log, file.place(log.end, false), how.signal)))

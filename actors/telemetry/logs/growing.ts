@@ -1,7 +1,16 @@
 /** The bytes of a log that another program writes, until it has been rotated. */
-import { closeSync, fstatSync, openSync, readSync, type Stats, statSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  openSync,
+  readSync,
+  type Stats,
+  statSync,
+} from 'node:fs';
 import { pause } from '#native/pause.ts';
 import { isPlaceIn, type LogPlace, type Piece, placeOf } from './rotation.ts';
+import { watchCurrent } from './series.ts';
 
 const CHUNK_BYTES = 1 << 18;
 const HEAD_BYTES = 1 << 10;
@@ -11,6 +20,8 @@ export type Growing = {
   chunks(): AsyncGenerator<Uint8Array | 'quiet', void, void>;
   /** Returns undefined while the file is empty, because an empty file cannot be identified. */
   place(offset: number, isDone: boolean): LogPlace | undefined;
+  /** Whether the log does not exist, while its program may still write to this renamed file. */
+  isMissing(): boolean;
   /** Whether the file was truncated. A rotated copy may hold the unread part. */
   isEmptied(): boolean;
   /** Whether the file has no name any more. A longer copy may have replaced it. */
@@ -45,6 +56,7 @@ export const growing = (
   signal: AbortSignal,
 ): Growing => {
   const { file, offset } = piece;
+  const current = watchCurrent(log);
   let head: Uint8Array = new Uint8Array(0);
   let isEmptied = false;
   let isOutdated = false;
@@ -53,7 +65,7 @@ export const growing = (
   async function* follow(descriptor: number): AsyncGenerator<Uint8Array | 'quiet', void, void> {
     let at = offset;
     while (!signal.aborted) {
-      const isLast = isReplaced(descriptor, log);
+      const isLast = isReplaced(descriptor, current());
       const beginning = readAt(descriptor, 0, HEAD_BYTES);
       const stat = fstatSync(descriptor);
       isEmptied = stat.size < at || !isPlaceIn(placeOf(head, 0), beginning);
@@ -84,6 +96,7 @@ export const growing = (
     },
     place: (end, isDone) =>
       head.length === 0 ? undefined : placeOf(head, end, isDone, modifiedMs),
+    isMissing: () => !piece.isCurrent && !existsSync(current()),
     isEmptied: () => isEmptied,
     isUnlinked: () => isUnlinked,
     isOutdated: () => isOutdated,

@@ -19,6 +19,7 @@ import { type Following, follow, type Log, logOf } from './following.ts';
 import type { LogLine } from './lines.ts';
 import { orderOf } from './order.ts';
 import { logFault, parsePositions } from './rotation.ts';
+import { isSeries } from './series.ts';
 import { addTlsHandshakes } from './tls.ts';
 
 type Work = {
@@ -155,13 +156,15 @@ async function* endOfFile(work: Work, fault: string | undefined): AsyncGenerator
   yield { ...stepOf(work, []), fileEnd: true, end: true, mark: BEGINNING, account };
 }
 
-const checkLog = (log: string): void => {
-  const fault = logFault(log);
+const checkLog = (source: LogConfig): void => {
+  const fault = logFault(source);
   if (fault !== undefined) throw new Error(`telemetry source: ${fault}`);
 };
 
 const missingText = ({ kind, path }: LogConfig): string => {
   const text = `${path} does not exist yet: waiting for it`;
+  if (isSeries(path))
+    return `${text}. The * stands for a date that begins with the year, or for Unix seconds`;
   const ofThread = path.replace(/\.json$/, '.1.json');
   if (kind !== 'eve' || ofThread === path || !existsSync(ofThread)) return text;
   return `${text}. If Suricata writes ${ofThread} and one more file for each thread, set \`threaded: no\` in its eve-log`;
@@ -171,10 +174,10 @@ async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
   const { log, entries } = work;
   let wasMissing = false;
   try {
-    checkLog(log.path);
+    checkLog(how.source);
     for await (const news of follow(log, how)) {
       const isMissing = news.kind === 'missing';
-      if (isMissing || news.kind === 'fileEnd') checkLog(log.path);
+      if (isMissing || news.kind === 'fileEnd') checkLog(how.source);
       if (isMissing && !wasMissing) {
         entries.report.log('warn', missingText(how.source));
       }

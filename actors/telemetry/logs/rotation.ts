@@ -15,8 +15,10 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
+import type { LogConfig } from '../config.ts';
 import { byName, codeOf, describeFile, firstBytes, openBytes, type SourceFile } from '../files.ts';
 import { familyOf } from '../inspect.ts';
+import { currentOf, DATE, isSeries, periodsOf, seriesFault } from './series.ts';
 
 const place = z.strictObject({
   /** The file is identified by `head`, the hash of its first `headBytes` bytes. */
@@ -131,9 +133,6 @@ const isNamedAfter = (name: string): ((other: string) => boolean) => {
 
 const PACKED = /\.(?:gz|zst|xz)$/;
 
-/** A date that begins with its year, and may go on with a time. Such dates sort as text. */
-const DATE = /(?<!\d)20\d\d(?:[-_.:T]?\d\d){2,5}(?!\d)/;
-
 /**
  * Some programs begin a file with a new date each day and move a link to it, as OPNsense does with `latest.log`. A file with a
  * later date than the link's target is read when the link has reached it.
@@ -161,14 +160,18 @@ const newestFirst = (files: readonly SourceFile[]): readonly SourceFile[] =>
         (one, other) => other.modifiedMs - one.modifiedMs || byName(one.name, other.name),
       );
 
-/** The rotated files in the log's folder. A compressed file is incomplete while its original still exists. */
-const rotatedBeside = (log: string, matching: typeof isNamedAfter): readonly SourceFile[] => {
-  const [folder, name] = [path.dirname(log), path.basename(log)];
-  if (!existsSync(folder)) return [];
-  const family = new Set(readdirSync(folder).filter(matching(name)));
-  return [...family]
+/** The files of the log's folder with these names, except the log. A compressed file is incomplete while its original still exists. */
+const othersOf = (log: string, names: readonly string[]): readonly SourceFile[] => {
+  const [folder, name, family] = [path.dirname(log), path.basename(log), new Set(names)];
+  return names
     .filter((one) => one !== name && !(PACKED.test(one) && family.has(one.replace(PACKED, ''))))
     .flatMap((one) => fileAt(path.join(folder, one)) ?? []);
+};
+
+/** The rotated files in the log's folder. */
+const rotatedBeside = (log: string, matching: typeof isNamedAfter): readonly SourceFile[] => {
+  const [folder, name] = [path.dirname(log), path.basename(log)];
+  return existsSync(folder) ? othersOf(log, readdirSync(folder).filter(matching(name))) : [];
 };
 
 const LINKS_MAX = 8;
@@ -195,6 +198,16 @@ const rotatedOf = (log: string): readonly SourceFile[] => {
     throw error;
   }
 };
+
+/** The files of a series that come before `current`, newest first. A later one may have been begun since that was found. */
+const earlierIn = (series: string, current: string): readonly SourceFile[] =>
+  periodsOf(series)
+    .filter(({ file }) => byName(file, current) <= 0)
+    .flatMap(({ file, names }) => {
+      const written = file === current ? undefined : fileAt(file);
+      const rotated = newestFirst(othersOf(file, names));
+      return written === undefined ? rotated : [written, ...rotated];
+    });
 
 /** The clock of a file server may be ahead of ours, and a writer may finish a rotated file after it has begun the next. */
 const AHEAD_MS = 60_000;
@@ -240,7 +253,8 @@ const mayFollow = ({ modifiedMs }: SourceFile, place: LogPlace): boolean =>
  * gone, reading goes on at its new end.
  */
 export const pieceAfter = async (log: string, place: LogPlace | undefined): Promise<Found> => {
-  const file = fileAt(log);
+  const written = currentOf(log);
+  const file = fileAt(written);
   const current = file && { file, offset: 0, isCurrent: true };
   if (place === undefined) return { piece: current, isLost: false };
   const isSame = file !== undefined && isSameLog(place, file, await headOf(file));
@@ -253,7 +267,7 @@ export const pieceAfter = async (log: string, place: LogPlace | undefined): Prom
   let firstLater = next;
   const denied: string[] = [];
   // If there are several copies, use the newest. After an older copy, the next file would repeat the same content.
-  for (const one of rotatedOf(log)) {
+  for (const one of isSeries(log) ? earlierIn(log, written) : rotatedOf(log)) {
     const piece = {
       file: one,
       offset: 0,
@@ -282,9 +296,12 @@ export const pieceAfter = async (log: string, place: LogPlace | undefined): Prom
 };
 
 /** Explains why this path cannot be read as a log. A missing file is no error, because it may appear later. */
-export const logFault = (log: string): string | undefined => {
-  const file = path.resolve(log);
+export const logFault = (source: Pick<LogConfig, 'path' | 'follow'>): string | undefined => {
+  let file = path.resolve(source.path);
+  const fault = seriesFault(file, source.follow);
+  if (fault !== undefined) return fault;
   try {
+    file = currentOf(file);
     const stat = statSync(file, { throwIfNoEntry: false });
     if (stat === undefined) return undefined;
     if (!stat.isFile()) return `${file} is not a regular file: give the path of the log itself`;
