@@ -1,4 +1,6 @@
 /** A few replicas on a perfect network, driven by hand: for tests that read as transcripts. */
+
+import { separate } from './network.ts';
 import { admit, boot, crash, loseChain, loseFolder, type SimulatedNode } from './node.ts';
 import { type RunOptions, simulate, transaction } from './simulator.ts';
 
@@ -60,13 +62,13 @@ export const cluster = (options: RunOptions, late: readonly number[] = []): Clus
     lose: (place) => loseFolder(nodeAt(place)),
     loseChain: (place) => loseChain(nodeAt(place)),
     standings: () => nodes.map((node) => node.machine.standing),
-    cutOff: (place) => {
-      for (const node of nodes) {
-        network.conditions.cut.add(`${place}>${node.index}`);
-        network.conditions.cut.add(`${node.index}>${place}`);
-      }
-    },
-    heal: () => network.conditions.cut.clear(),
+    cutOff: (place) =>
+      void separate(
+        network.conditions,
+        [place],
+        nodes.map(({ index }) => index),
+      ),
+    heal: () => network.conditions.cuts.clear(),
     said: () => {
       const lines = said;
       said = [];

@@ -5,7 +5,7 @@ import { leads } from '#actors/replica/machine/state.ts';
 import type { Message } from '#proto/consensus/messages.ts';
 import type { HashHex } from '#proto/consensus/shape.ts';
 import { baseless, complicit, distorted, misbehave } from './attacker.ts';
-import { link, separate } from './network.ts';
+import { cut, link, separate } from './network.ts';
 import { boot, crash, feed, type SimulatedNode } from './node.ts';
 import type { Random } from './random.ts';
 import type { Simulation } from './simulator.ts';
@@ -73,12 +73,11 @@ const isolate: Schedule = (simulation, faultsMs) => {
     const places = nodes.map((node) => node.index);
     const size = chance.int(1, Math.max(1, Math.floor(nodes.length / 2)));
     const group = places.filter(() => chance.chance(0.5)).slice(0, size);
-    separate(
+    return separate(
       network.conditions,
       group,
       places.filter((place) => !group.includes(place)),
     );
-    return () => network.conditions.cut.clear();
   });
 };
 
@@ -87,10 +86,7 @@ const oneWay: Schedule = (simulation, faultsMs) => {
   windows(simulation, faultsMs, 4, 3_000, () => {
     const deaf = chance.pick(nodes).index;
     const links = nodes.filter(() => chance.chance(0.6)).map((node) => link(node.index, deaf));
-    for (const one of links) network.conditions.cut.add(one);
-    return () => {
-      for (const one of links) network.conditions.cut.delete(one);
-    };
+    return cut(network.conditions, links);
   });
 };
 
@@ -238,7 +234,7 @@ export const scheduleFaults = (
   }
   simulation.at(faultsMs, () => {
     Object.assign(network.conditions, { drop: 0, duplicate: 0, delay: 0, reorder: 0, withhold: 0 });
-    network.conditions.cut.clear();
+    network.conditions.cuts.clear();
     for (const node of nodes) if (!node.alive) boot(node, world);
   });
 };

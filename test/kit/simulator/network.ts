@@ -12,8 +12,8 @@ export type Conditions = {
   reorder: number;
   /** The probability that a view's votes reach only one instance, which then cannot send for a while. */
   withhold: number;
-  /** The one-way links that drop everything, as named by `link`. */
-  readonly cut: Set<string>;
+  /** For each fault, the one-way links that drop everything, as named by `link`. */
+  readonly cuts: Set<ReadonlySet<string>>;
 };
 
 /** What a scripted scenario does to one message; 'later' asks again in a while. */
@@ -31,24 +31,31 @@ export const calm = (): Conditions => ({
   delay: 0,
   reorder: 0,
   withhold: 0,
-  cut: new Set(),
+  cuts: new Set(),
 });
 
 export const link = (from: number, to: number): string => `${from}>${to}`;
 
-/** Cuts all links between the two groups, in both directions. */
+/** Cuts these links, and returns the function that ends this fault. A link stays cut while another fault covers it. */
+export const cut = ({ cuts }: Conditions, links: readonly string[]): (() => void) => {
+  const fault = new Set(links);
+  cuts.add(fault);
+  return () => void cuts.delete(fault);
+};
+
+const isCut = ({ cuts }: Conditions, one: string): boolean =>
+  cuts.values().some((links) => links.has(one));
+
+/** Like `cut`, for all links between the two groups, in both directions. */
 export const separate = (
   conditions: Conditions,
   group: readonly number[],
   others: readonly number[],
-): void => {
-  for (const a of group) {
-    for (const b of others) {
-      conditions.cut.add(link(a, b));
-      conditions.cut.add(link(b, a));
-    }
-  }
-};
+): (() => void) =>
+  cut(
+    conditions,
+    group.flatMap((a) => others.flatMap((b) => [link(a, b), link(b, a)])),
+  );
 
 const ASK_AGAIN_MS = 10;
 const LATE_MS = 400;
@@ -85,10 +92,7 @@ export const network = (
     confidants.set(view, chosen);
     if (chosen === NOBODY) return chosen;
     const links = nodes().map((node) => link(chosen, node.index));
-    for (const one of links) conditions.cut.add(one);
-    later(chance.real() * MUTE_MS, () => {
-      for (const one of links) conditions.cut.delete(one);
-    });
+    later(chance.real() * MUTE_MS, cut(conditions, links));
     return chosen;
   };
   const isWithheld = (to: SimulatedNode, message: Message): boolean => {
@@ -99,7 +103,7 @@ export const network = (
   const pass = (from: SimulatedNode, to: SimulatedNode, message: Message): void => {
     const passage = script?.(from, to, message, elapsedMs()) ?? 'deliver';
     if (passage === 'later') return later(ASK_AGAIN_MS, () => pass(from, to, message));
-    if (passage === 'drop' || conditions.cut.has(link(from.index, to.index))) return;
+    if (passage === 'drop' || isCut(conditions, link(from.index, to.index))) return;
     if (isWithheld(to, message) || chance.chance(conditions.drop)) return;
     const copies = chance.chance(conditions.duplicate) ? 2 : 1;
     for (let copy = 0; copy < copies; copy += 1) {
