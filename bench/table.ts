@@ -3,7 +3,7 @@
  * columns. Starts its own PostgreSQL, and reads with telemetry's real source in a process that does nothing else.
  */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -24,6 +24,7 @@ const rssOf = (pid: number): number => {
 
 const main = async (rows: number): Promise<void> => {
   const server = await postgresServer();
+  const folder = mkdtempSync(join(tmpdir(), 'cybermesh-table-'));
   try {
     for (let from = 1; from <= rows; from += STEP) {
       await fillFlowTable(server, 'flows', Math.min(STEP, rows - from + 1), from);
@@ -31,7 +32,6 @@ const main = async (rows: number): Promise<void> => {
     await server.execute('ANALYZE flows');
     const size = await server.execute("SELECT pg_total_relation_size('flows') AS bytes");
     const program = join(ROOT, 'test/kit/traffic/table-process.ts');
-    const folder = mkdtempSync(join(tmpdir(), 'cybermesh-table-'));
     const beganMs = performance.now();
     const child = spawn(process.execPath, [program, folder, server.url, 'flows', '250000'], {
       stdio: ['ignore', 'pipe', 'inherit'],
@@ -61,6 +61,7 @@ const main = async (rows: number): Promise<void> => {
     );
   } finally {
     await server.close();
+    rmSync(folder, { recursive: true, force: true });
   }
 };
 

@@ -56,7 +56,7 @@ export type FlowCount = {
   /** TCP and UDP, as tshark counts them (its own rules of reuse, no timeout). */
   readonly conversations: number;
   readonly flows: number;
-  /** The number of flows that are neither TCP nor UDP. */
+  /** The number of flows that are neither TCP nor UDP, without those in `splits`. */
   readonly others: number;
   readonly splits: { readonly [S in Split]: number };
 };
@@ -162,8 +162,8 @@ const count = (packets: Iterable<Packet>): Pick<FlowCount, 'flows' | 'others' | 
     const split = flow === undefined ? table.gone.get(key) : splitOf(flow, packet);
     if (flow === undefined || split !== undefined) {
       flows += 1;
-      if (protocol !== '6' && protocol !== '17') others += 1;
       if (split !== undefined) splits[split] += 1;
+      else if (protocol !== '6' && protocol !== '17') others += 1;
       flow = { firstUs: timeUs, lastUs: timeUs, icmp: packet.icmp, fins: new Set(), ended: false };
     }
     add(flow, packet);

@@ -186,7 +186,7 @@ const answerPolicies = (api: FakeApi, asked: Asked, contentType: string): Outcom
   if (verb === 'list') {
     const selector = selectorOf(query.get('labelSelector') ?? '');
     const found = policies
-      .list(namespace)
+      .list(namespace || undefined)
       .filter(({ metadata }) => selects(selector, metadata.labels ?? {}));
     return page(found, asked, policies.version());
   }

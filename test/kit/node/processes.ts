@@ -160,7 +160,8 @@ export const launch = (
     });
   });
   const output = (): string => stdout + stderr;
-  const hasEnded = (): boolean => child.exitCode !== null || child.signalCode !== null;
+  // The exit code is known while the pipes may still hold output.
+  const hasEnded = (): boolean => !running.has(one);
   const one: Running = {
     child,
     output,

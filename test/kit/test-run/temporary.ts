@@ -11,6 +11,7 @@ import {
   rmSync,
   statfsSync,
   statSync,
+  writeFileSync,
 } from 'node:fs';
 import { freemem, tmpdir } from 'node:os';
 import path from 'node:path';
@@ -47,11 +48,14 @@ const hasMemory = (): boolean => {
 export const isOfTests = (folder: string): boolean => path.basename(folder).startsWith(PREFIX);
 
 const KEPT_MS = 86_400_000;
+/** Other programs may use the short prefix too, so only folders with this file are removed. */
+const MARK = '.cybermesh-tests';
 
 /** Removes folders that killed runs left behind over a day ago, because they take up memory. */
 const removeLeft = (place: string): void => {
   for (const name of readdirSync(place).filter(isOfTests)) {
     const folder = path.join(place, name);
+    if (!existsSync(path.join(folder, MARK))) continue;
     const since = statSync(folder, { throwIfNoEntry: false })?.mtimeMs ?? 0;
     if (Date.now() - since > KEPT_MS) rmSync(folder, { recursive: true, force: true });
   }
@@ -60,6 +64,7 @@ const removeLeft = (place: string): void => {
 const make = (place: string): string => {
   const folder = mkdtempSync(path.join(place, PREFIX));
   chmodSync(folder, MODE);
+  writeFileSync(path.join(folder, MARK), '');
   return folder;
 };
 
