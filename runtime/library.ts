@@ -30,6 +30,7 @@ export type { Crash, DeadLetter, DeadLetters, DeadReason, Notice, RuntimeEvent }
 export { feed } from './feed.ts';
 export type { ActorNumbers, MetricsSnapshot } from './metrics/numbers.ts';
 export type { Snapshot } from './metrics/snapshot.ts';
+export type { SystemDeliveryFailure, SystemDeliveryOutcome } from './outcomes.ts';
 export type { PoolShape } from './pool-spec.ts';
 export { type Recorded, type Recorder, recorder } from './recorder.ts';
 export type {

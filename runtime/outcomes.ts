@@ -18,6 +18,13 @@ export type DeliveryFailure = 'no-such-actor' | 'too-many';
  */
 export type DeliveryOutcome = Ok<object> | (Err<DeliveryFailure> & { readonly reason?: 'poison' });
 
+/**
+ * Why `system.deliver` has no acknowledgement. `too-many`: the message was not sent. `poison` and `no-such-actor`: it is not sent
+ * again, but a step may have seen it. `timeout`: it is still being delivered. `stopped`: it may have been handled or stored.
+ */
+export type SystemDeliveryFailure = DeliveryFailure | 'poison' | 'timeout' | 'stopped';
+export type SystemDeliveryOutcome = Ok<object> | Err<SystemDeliveryFailure>;
+
 /** How a watched actor ended. */
 export type Terminated = {
   /** The incarnation that has ended. */

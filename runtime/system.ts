@@ -30,6 +30,7 @@ import { heapWarnings } from './system/heap-flags.ts';
 import { isOutdated, type Member } from './system/member.ts';
 import { Population } from './system/population.ts';
 import { type ProgramCalls, programCalls } from './system/program-calls.ts';
+import { ProgramDeliveries } from './system/program-deliveries.ts';
 import { ProgramTells } from './system/program-tells.ts';
 import { busyAfter, type Observed, whenIdle } from './system/quiescence.ts';
 import { openRecord } from './system/record.ts';
@@ -78,6 +79,7 @@ class Running {
   private readonly population: Population;
   private readonly letters: DeadLetterBook;
   private readonly tells: ProgramTells;
+  private readonly deliveries: ProgramDeliveries;
   private readonly calls: ProgramCalls;
   private readonly observed: Observed;
   private readonly supervision: Supervision;
@@ -139,10 +141,12 @@ class Running {
       heardOut: (path) => this.witness.forget(path),
       warn: (text) => this.log('warn', text),
     });
-    const { callsAt, ...calls } = programCalls(this.population, this.tells, this.children.misfits);
+    const { population, children, tells } = this;
+    const around = { population, children, isStopping: (): boolean => this.supervision.halted };
+    this.deliveries = new ProgramDeliveries(spec, around);
+    const { callsAt, ...calls } = programCalls(population, tells, this.deliveries, children);
     this.calls = calls;
-    const isStopping = (): boolean => this.supervision.halted;
-    this.observed = { population: this.population, children: this.children, callsAt, isStopping };
+    this.observed = { ...around, callsAt };
     this.guests = new GuestPlaces(this.population, (text) => this.log('warn', text));
     const limits = { silentMs: spec.silentMs ?? SILENT_MS, offHeapMb: spec.offHeapMb };
     this.watchdog = watchOver(this.population, limits, {
@@ -152,9 +156,13 @@ class Running {
         this.log('warn', starvedText(forMs, this.population.slabsFree()), place.path),
     });
     this.telemetry = openTelemetry(spec, this.population.sightings, this.witness, this.events);
-    this.inside = insideOf({
+    this.inside = this.openInside();
+  }
+
+  private openInside(): Inside {
+    return insideOf({
       population: this.population,
-      settings: spec.settings ?? [],
+      settings: this.spec.settings ?? [],
       beats: () => this.watchdog.beats(),
       restart: (member) => this.supervision.restart(member),
       terminate: (thread) => this.terminate(thread, 'killed'),
@@ -186,7 +194,6 @@ class Running {
   }
 
   system(): System {
-    const { record } = this;
     return {
       ...this.calls,
       events: this.events,
@@ -194,8 +201,8 @@ class Running {
       metrics: () => this.metrics(),
       metricsText: () => prometheusText(this.metrics()),
       snapshot: () => this.snapshot(),
-      facts: record.facts,
-      notices: record.notices,
+      facts: this.record.facts,
+      notices: this.record.notices,
       deadLetters: () => this.letters.all(),
       inside: this.inside,
       kill: (path) => this.kill(path),
@@ -220,8 +227,7 @@ class Running {
   private metrics(): MetricsSnapshot {
     const actors = this.population.members.map((m) => numbersOf(this.population, m));
     const threads = [...this.watchdog.beats()].map(([thread, beat]) => ({ thread, ...beat }));
-    const { population } = this;
-    const [sparesReady, slabsFree] = [population.sparesReady(), population.slabsFree()];
+    const [sparesReady, slabsFree] = [this.population.sparesReady(), this.population.slabsFree()];
     const runtime = this.telemetry.numbers();
     return { actors, threads, deadLetters: this.letters.all(), sparesReady, slabsFree, runtime };
   }
@@ -371,6 +377,7 @@ class Running {
       busyAfter: (deadlineMs) => busyAfter(this.observed, deadlineMs),
     });
     this.tells.end();
+    this.deliveries.end();
     this.letters.end();
     await this.release();
     const stopped = { ...shutdown, reason };

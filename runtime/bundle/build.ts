@@ -20,6 +20,7 @@ const PARTS = ['actor', 'config', 'check', 'cli', 'summaries'];
 /** The entries of the standalone actor runtime: its public module and the modules that its threads load. */
 const LIBRARY = [
   'runtime/library.ts',
+  'runtime/mailbox/courier.ts',
   'runtime/remote/program.ts',
   'runtime/thread/worker.ts',
   'runtime/thread/rehearsal.ts',

@@ -1,5 +1,5 @@
-/** `system.ask` and `system.tell`, with which the program that runs a system sends to its actors. */
-import type { Declaration, QuestionOf, TellOf } from '#native/lanes/fields.ts';
+/** `system.ask`, `system.tell` and `system.deliver`, with which the program that runs a system sends to its actors. */
+import type { Declaration, DeliveryOf, QuestionOf, TellOf } from '#native/lanes/fields.ts';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { err, type Result } from '#proto/result.ts';
 import type { Address, AnswerTo, AskFailure } from '../actor.ts';
@@ -9,13 +9,15 @@ import { checkAddress, checkVerb, type Verb, verbsOf } from '../mailbox/misuse.t
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from '../mailbox/router.ts';
 import { wantedOf } from '../mailbox/starting.ts';
+import type { SystemDeliveryOutcome } from '../outcomes.ts';
+import type { Children } from './children.ts';
 import { type Found, indicesOf } from './directory.ts';
 import type { Member } from './member.ts';
-import type { Misfits } from './misfits.ts';
 import type { Population } from './population.ts';
+import type { ProgramDeliveries } from './program-deliveries.ts';
 import type { ProgramTells } from './program-tells.ts';
 import type { Outgoing } from './program-window.ts';
-import type { Observed } from './quiescence.ts';
+import { checkDuration, type Observed } from './quiescence.ts';
 import type { Thread } from './threads.ts';
 
 export type ProgramCalls = {
@@ -34,10 +36,20 @@ export type ProgramCalls = {
    * (`mailbox.attempts`) only if the actor is on another node, where it arrives like a message from an actor.
    */
   tell<D extends Declaration>(to: Address<D>, message: TellOf<D>): Promise<boolean>;
+  /**
+   * Sends a message at least once, in order. Resolves when the actor has confirmed it or its durable mailbox has stored it, or to a
+   * failure. After `deadlineMs` (default 10,000) that is `timeout`, but the delivery goes on. Rejects where `fx.deliver` would throw.
+   */
+  deliver<D extends Declaration>(
+    to: Address<D>,
+    message: DeliveryOf<D>,
+    deadlineMs?: number,
+  ): Promise<SystemDeliveryOutcome>;
 };
 
 const OPEN_MAX = 65_536;
 const ASK_MS = 1000;
+const DELIVER_MS = 10_000;
 /** The interval for checking that threads with open questions are alive. */
 const LOOK_MS = 20;
 
@@ -89,9 +101,12 @@ type Choosing = {
   readonly turns: WeakMap<Member, number>;
 };
 
+const membersOf = (found: Found, { census }: Population): readonly Member[] =>
+  indicesOf(found).map((index) => census.member(index));
+
 /** Chooses the members of a pool in turn, by load or by key. Actors that have ended permanently are skipped. */
 const receiversOf = (found: Found, message: Message, { population, loadOf, turns }: Choosing) => {
-  const all = indicesOf(found).map((index) => population.census.member(index));
+  const all = membersOf(found, population);
   const isThere = (k: number): boolean => !population.isGone(all[k]!);
   if (found.found !== 'pool' || found.pool.route === 'broadcast') {
     return all.filter((_, k) => isThere(k));
@@ -126,10 +141,12 @@ const firstOf = async (outcomes: readonly Promise<ProgramOutcome>[]): Promise<Pr
 export const programCalls = (
   population: Population,
   tells: ProgramTells,
-  misfits: Misfits,
+  deliveries: ProgramDeliveries,
+  { misfits }: Children,
 ): ProgramCalls & Pick<Observed, 'callsAt'> => {
   const { call, openAt } = openCalls();
-  const callsAt = (member: Member): number => openAt(member.place.index) + tells.count(member);
+  const callsAt = (member: Member): number =>
+    openAt(member.place.index) + tells.count(member) + deliveries.count(member);
   const loadOf = (member: Member): number =>
     population.loadWith(member.place.index, callsAt(member) + population.depth(member));
   const choosing: Choosing = { population, loadOf, turns: new WeakMap() };
@@ -140,12 +157,14 @@ export const programCalls = (
     const checked = copy.message(to, message);
     const { replyTo: _, ...fields } = checked as Message & { readonly replyTo?: unknown };
     const found = population.census.find(to.name, to.branch);
-    const receivers = receiversOf(found, message, choosing);
+    // The courier routes a delivery, and a durable mailbox takes one even if its actor has ended.
+    const receivers =
+      verb === 'deliver' ? membersOf(found, population) : receiversOf(found, message, choosing);
     const fits = receivers.length > 0 && misfits.mayKnow(receivers[0]!, [message.kind]);
     if (!fits) misfits.checkFound(wantedOf(to), to.branch, found);
-    // A local actor handles the program's message however it is declared. Another node would drop it or close the connection.
+    // A local actor handles the program's tell or question however it is declared. Another node would drop it or close the connection.
     const isAway = receivers.length > 0 && receivers.every(({ place }) => place.at !== undefined);
-    if (isAway) checkVerb(verbsOf(to.declaration), to, message.kind, verb);
+    if (isAway || verb === 'deliver') checkVerb(verbsOf(to.declaration), to, message.kind, verb);
     return { fields, receivers };
   };
   return {
@@ -168,6 +187,11 @@ export const programCalls = (
       const { fields, receivers } = addressed(to, message, 'tell');
       const told = await Promise.all(receivers.map((member) => tells.tell(member, fields)));
       return told.includes(true);
+    },
+    deliver: async (to, message, deadlineMs = DELIVER_MS) => {
+      checkDuration('deliver', deadlineMs);
+      const { fields, receivers } = addressed(to, message, 'deliver');
+      return deliveries.deliver(to, receivers[0], fields, deadlineMs);
     },
   };
 };

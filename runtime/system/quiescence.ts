@@ -18,7 +18,7 @@ export type IdleOutcome =
 export type Observed = {
   readonly population: Population;
   readonly children: { changing(): readonly string[] };
-  /** The number of the program's tells and questions that are open at this actor. */
+  /** The number of the program's tells, questions and deliveries that are open at this actor. */
   readonly callsAt: (member: Member) => number;
   readonly isStopping: () => boolean;
 };

@@ -5,6 +5,7 @@
  */
 import { unixMs } from '#native/clock.ts';
 import type { RuntimeEvent } from '../events.ts';
+import { COURIER } from '../mailbox/program-questions.ts';
 import { PHASE_DEFAULT, SHUTDOWN_PHASES, type ShutdownPhase, type SystemSpec } from '../spec.ts';
 import { withDeadline } from '../thread/port.ts';
 import { inTurns, slotsOf } from './concurrency.ts';
@@ -136,8 +137,9 @@ type Course = {
   readonly stuck: string[];
 };
 
+/** The courier has nothing to drain, and would halve the time of the actor before it. */
 const membersIn = ({ members }: Population, phase: string): readonly Member[] =>
-  members.filter((m) => (m.spec.phase ?? PHASE_DEFAULT) === phase);
+  members.filter((m) => (m.spec.phase ?? PHASE_DEFAULT) === phase && m.address !== COURIER);
 
 /** A warning names this many busy actors. */
 const NAMED_MAX = 5;

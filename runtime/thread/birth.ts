@@ -11,6 +11,7 @@ import type { Host } from '../mailbox/host.ts';
 import type { Identity } from '../mailbox/identity.ts';
 import { Mailbox } from '../mailbox/mailbox.ts';
 import { warnOfAsync, warnOfNestedShared } from '../mailbox/misuse.ts';
+import { COURIER } from '../mailbox/program-questions.ts';
 import { Receipts } from '../mailbox/receipts.ts';
 import { type OutLane, Routes } from '../mailbox/routes.ts';
 import type { Directory } from '../mailbox/services.ts';
@@ -94,10 +95,11 @@ const routesOf = (place: Birthplace, { resident, actor }: Loaded, hand: Hand): R
   const { index, config } = resident;
   const lanes = outputsOf(place, index, hand);
   const addressees = addresseesOf(actor, config);
+  // A stand-in may send to any actor, because the remote actor has already checked the destination. So may the program.
+  const sendsForOthers = setup.places[index]!.at !== undefined || actor.self.name === COURIER;
   const lay = (to: number, declaration: Declaration | undefined): OutLane | undefined => {
     const isKnown = declaration === undefined || addressees.has(declaration);
-    // A stand-in may send to any actor, because the remote actor has already checked the destination.
-    if (!isKnown && setup.places[index]!.at === undefined) return undefined;
+    if (!isKnown && !sendsForOthers) return undefined;
     const known = lanes.get(to)?.lane;
     const link = wiring.lay(index, to, declaration);
     if (known !== undefined) known.depthMax = link.depthMax;
