@@ -73,6 +73,9 @@ export class Deliveries {
     const channel = this.channelOf(route, route.confirmed);
     this.check(channel, name, n);
     if (n <= channel.confirmed.upTo) {
+      // Later confirmations also cover a number that was rejected for its values, so such a message must be rejected again.
+      const { snapshots } = this.mailbox;
+      snapshots.release(snapshots.take(route.lane, route.protocol, message));
       channel.last = n;
       return this.settle(resume, trace, endOf(channel, n));
     }

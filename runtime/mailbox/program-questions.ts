@@ -15,8 +15,8 @@ import { type Dead, ProgramQueues } from './program-queues.ts';
 
 /** Stands for the program where the index of the asking actor would be. */
 export const PROGRAM = -1;
-/** The name in the address of the actor that delivers for the program (courier.ts). */
-export const COURIER = 'program:courier';
+/** The name in the address of the actor that delivers for the program (courier.ts). The NUL keeps it apart from users' names. */
+export const COURIER = '\0courier';
 
 export type ProgramOutcome = Result<object, AskFailure>;
 

@@ -172,7 +172,7 @@ const isKnownTo = (from: string, { origin, vacant }: ActorPlace): boolean =>
 /**
  * Finds the actor that an address means to a sender: in the sender's own branch first (its siblings, then groups
  * of the branch), then upwards. A branch named by the address is looked for in the same order; one that begins with a
- * dot is a whole path.
+ * dot is a whole path. If `#` and a `startId` follow, it finds only that child, and no namesake.
  */
 export const resolve = (
   places: readonly ActorPlace[],
@@ -181,8 +181,9 @@ export const resolve = (
   branch?: string,
 ): Found => {
   if (branch?.startsWith('.')) {
-    const standing = places.filter((p) => p.vacant === undefined);
-    return atPath(standing, actor, branch.slice(1));
+    const [path = '', id] = branch.slice(1).split('#');
+    const standing = places.filter((p) => !p.vacant && (id === undefined || p.startId === id));
+    return atPath(standing, actor, path);
   }
   const known = places.filter((place) => isKnownTo(from, place));
   let scope = parentOf(from);

@@ -32,6 +32,11 @@ const MEMORY_MB = 1024;
 const PART = { ofAll: 1 / 4, ofReceiver: 1 / 16 };
 /** What an open delivery takes besides its message. This also bounds their number. */
 const OPEN_BYTES = 2048;
+/** The courier has a group of its own, because the root's strategy, intensity and decider are meant for the program's actors. */
+const RESTARTS = {
+  intensity: { restarts: 100, periodS: 1 },
+  backoff: { firstMs: 10, mostMs: 500 },
+};
 
 type Surroundings = {
   readonly population: Population;
@@ -80,6 +85,8 @@ export class ProgramDeliveries {
     // The courier keeps the first layout that it sees for a receiver, so one wrong address would garble all later messages.
     const own = loadedDeclaration(receiver, this.on.population.protocols);
     const to = { ...address, declaration: own ?? address.declaration };
+    // A later child of the same name may have another layout, and its acknowledgements would cover numbers that it never saw.
+    if (receiver.place.startId !== undefined) to.branch += `#${receiver.place.startId}`;
     if (!isDelivery(to.declaration[message.kind] ?? {})) return err('no-such-actor');
     if (this.open.size === 0) this.look(); // Nothing has watched the courier meanwhile.
     const path = standing(receiver.place);
@@ -131,8 +138,10 @@ export class ProgramDeliveries {
     const name = `program-${hex(crypto.getRandomValues(new Uint8Array(8)))}`;
     // Every child has to name a phase that exists, although the courier takes part in none.
     const phase = (this.spec.shutdown ?? SHUTDOWN_PHASES)[0]!.name;
-    const started = await children.start('', { name, kinds: [] }, { name, module: MODULE, phase });
-    this.courier = population.census.memberAt(name);
+    const courier = { name: 'courier', actor: name, module: MODULE, phase };
+    const group = { name, ...RESTARTS, children: [courier] };
+    const started = await children.start('', { name, kinds: [] }, group);
+    this.courier = population.census.memberAt(`${name}.courier`);
     if (started.ok && this.courier !== undefined) return this.look();
     if (started.ok || isStopping()) return this.end();
     this.end(started.error === 'too-many' ? 'too-many' : new Error(started.reason));

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { address, at, delivery, type System, startSystem, str } from '#runtime/library.ts';
 import courier from '#runtime/mailbox/courier.ts';
+import { ProgramWindow } from '#runtime/system/program-window.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { BUNDLED } from '#test/kit/node/bundled.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -22,7 +23,7 @@ const jobsOf = (name: string): string[] => jobsIn(fileOf(name));
 const to = (name: string) => at(clerk, `.${name}`);
 const texts = (length: number): string[] => Array.from({ length }, (_, k) => `${k}`);
 const courierOf = (system: System): string | undefined =>
-  system.tree().children!.find(({ name }) => name.startsWith('program-'))?.name;
+  system.metrics().actors.find(({ path }) => path.startsWith('program-'))?.path;
 const send = async (
   system: System,
   name: string,
@@ -35,6 +36,16 @@ const send = async (
 };
 const expectOk = async (sent: readonly Promise<string>[]): Promise<void> =>
   expect(new Set(await Promise.all(sent))).toEqual(new Set(['ok']));
+
+/** The outcome of the next delivery never leaves the courier's thread, as if that died just before. */
+const loseNextReport = (): void => {
+  const spy = vi.spyOn(ProgramWindow.prototype, 'ask');
+  spy.mockImplementation(function (this: ProgramWindow, ...call) {
+    spy.mockRestore();
+    void this.ask(...call);
+    return new Promise(() => {});
+  });
+};
 
 describe('on one node', () => {
   let system: System;
@@ -131,6 +142,27 @@ describe('on one node', () => {
     expect(jobsOf('steady')).toEqual(texts(sent.length));
   });
 
+  test('a namesake neither gets nor acknowledges what was meant for its predecessor', async () => {
+    await start('twin');
+    await send(system, 'twin', 'first');
+    await system.inside.suspend(courierOf(system)!);
+    const waiting = send(system, 'twin', 'old');
+    await system.stop(to('twin'));
+    await start('twin');
+    await system.inside.resume(courierOf(system)!);
+    expect.soft(await waiting).toBe('no-such-actor');
+    await system.inside.suspend('twin');
+    loseNextReport();
+    const unreported = send(system, 'twin', 'hold');
+    await send(system, 'host', 'behind it');
+    await system.stop(to('twin'));
+    await start('twin');
+    expect(await send(system, 'twin', 'new')).toBe('ok');
+    await system.kill(courierOf(system)!);
+    expect(await unreported).toBe('no-such-actor');
+    expect(jobsOf('twin')).toEqual(['first', 'new']);
+  });
+
   test('a shutdown ends what is open, and refuses what comes later', async () => {
     const held = send(system, 'host', 'hold');
     await until(() => jobsOf('host').includes('hold'));
@@ -140,6 +172,18 @@ describe('on one node', () => {
     expect(await held).toBe('stopped');
     expect(jobsOf('host')).not.toContain('late');
   });
+});
+
+test('the death of the courier does not concern the root, and turns no refusal into ok', async () => {
+  const options = { dataDir: fileOf('strict'), spares: 0, lanes: { words: 1024 } };
+  const root = { intensity: { restarts: 0 }, children: [line('narrow')] };
+  const system = await startSystem({ ...options, ...root }, () => {});
+  onTestFinished(async () => void (await system.stop()));
+  loseNextReport();
+  const refused = send(system, 'narrow', 'x'.repeat(2000)).catch((error: Error) => error.name);
+  expect(await send(system, 'narrow', 'a')).toBe('ok');
+  await system.kill(courierOf(system)!);
+  expect(await refused).toBe('RangeError');
 });
 
 test('what was acknowledged survives kill -9, and the next run is not taken for a duplicate', async () => {
