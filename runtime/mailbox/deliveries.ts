@@ -19,6 +19,7 @@ import type { Trace } from './envelope.ts';
 import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Message } from './message.ts';
+import { COURIER } from './program-questions.ts';
 import type { Route } from './routes.ts';
 import type { Snapshot, Snapshots } from './snapshots.ts';
 
@@ -68,7 +69,7 @@ export class Deliveries {
     if (route.lane === undefined || isOver || route.confirmed === undefined) {
       const reason = route.lane === undefined ? 'no-such-actor' : 'actor-stopped';
       this.host.dead(this.mailbox, reason, name, message.kind);
-      return this.settle(resume, trace, err('no-such-actor'));
+      return this.fail(route, { n, resume, trace });
     }
     const channel = this.channelOf(route, route.confirmed);
     this.check(channel, name, n);
@@ -201,12 +202,20 @@ export class Deliveries {
     const { route, items } = channel;
     this.pending -= items.length;
     for (const item of items.splice(0)) {
-      const { message, resume, trace } = item;
       this.mailbox.snapshots.release(item);
-      this.host.dead(this.mailbox, 'actor-stopped', `#${route.target}`, message.kind);
-      this.settle(resume, trace, err('no-such-actor'));
+      this.host.dead(this.mailbox, 'actor-stopped', `#${route.target}`, item.message.kind);
+      this.fail(route, item);
     }
     channel.sent = 0;
+  }
+
+  /**
+   * A remote receiver may return with its node and confirm later numbers. The mark keeps a restarted courier from taking those for
+   * this one. Other senders get no mark, because they may retry the number.
+   */
+  private fail(route: Route, { n, resume, trace }: Pick<Item, 'n' | 'resume' | 'trace'>): void {
+    if (this.mailbox.actor.self.name === COURIER) route.confirmed?.poison(n);
+    this.settle(resume, trace, err('no-such-actor'));
   }
 
   private settle(resume: Message, trace: Trace, result: DeliveryOutcome): void {

@@ -219,6 +219,22 @@ test('deliveries wait for another node, and outlast a broken connection', async 
   expect([...new Set(jobsOf('far'))]).toEqual(['hold', 'next']);
 });
 
+test('a remote actor that returns does not acknowledge what failed at its end', async () => {
+  const begin = await nodesOf(['home', 'away']);
+  const tree = { children: [line('back', { at: 'away', restart: 'temporary' })] };
+  const [home, away] = await Promise.all([begin('home', tree), begin('away', tree)]);
+  loseNextReport();
+  const abandoned = send(home, 'back', 'hold');
+  expect(await send(home, 'back', 'poison')).toBe('no-such-actor');
+  loseNextReport();
+  const refused = send(home, 'back', 'refused');
+  await away.stop();
+  await begin('away', tree);
+  await until(async () => (await send(home, 'back', 'a')) === 'ok');
+  await home.kill(courierOf(home)!);
+  expect(await Promise.all([abandoned, refused])).toEqual(['poison', 'poison']);
+});
+
 test('a restarted courier refuses a parcel until it has the one before it', () => {
   const fx = { deliver: vi.fn(), reply: vi.fn() };
   const state = courier.core.init({});
