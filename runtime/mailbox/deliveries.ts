@@ -74,9 +74,9 @@ export class Deliveries {
     const channel = this.channelOf(route, route.confirmed);
     this.check(channel, name, n);
     if (n <= channel.confirmed.upTo) {
-      // Later confirmations also cover a number that was rejected for its values, so such a message must be rejected again.
+      // Later confirmations also cover a number that was rejected for its values, so a restarted courier must see that again.
       const { snapshots } = this.mailbox;
-      snapshots.release(snapshots.take(route.lane, route.protocol, message));
+      if (this.isCourier) snapshots.release(snapshots.take(route.lane, route.protocol, message));
       channel.last = n;
       return this.settle(resume, trace, endOf(channel, n));
     }
@@ -214,8 +214,12 @@ export class Deliveries {
    * this one. Other senders get no mark, because they may retry the number.
    */
   private fail(route: Route, { n, resume, trace }: Pick<Item, 'n' | 'resume' | 'trace'>): void {
-    if (this.mailbox.actor.self.name === COURIER) route.confirmed?.poison(n);
+    if (this.isCourier) route.confirmed?.poison(n);
     this.settle(resume, trace, err('no-such-actor'));
+  }
+
+  private get isCourier(): boolean {
+    return this.mailbox.actor.self.name === COURIER;
   }
 
   private settle(resume: Message, trace: Trace, result: DeliveryOutcome): void {
