@@ -1,4 +1,4 @@
-/** The network's own scanner, which looks for open ports every hour. After its second round a person allows it. */
+/** The network's own hourly port scanner. An operator allows it after its second scan. */
 import { formatIp } from '#proto/ip.ts';
 import { HOUR_S } from './routines.ts';
 import { sweep } from './scans.ts';
@@ -7,10 +7,10 @@ import type { Scene } from './scene.ts';
 export const ROUNDS = 4;
 const SCANNER = 251;
 const FIRST_S = 300;
-/** The shortest block lasts ten minutes, so the allowance meets one that is in force. */
+/** The shortest block lasts ten minutes, so one is still in force when the scanner is allowed. */
 const ALLOWED_S = FIRST_S + HOUR_S + 300;
 
-/** What a person does meanwhile: `decisions allow` of this address, at this time of the capture. */
+/** An operator runs `decisions allow` for this address at this capture time. */
 export type Allowed = { readonly address: string; readonly atUs: number };
 
 export const hourlyScans = (scene: Scene): void => {

@@ -1,4 +1,4 @@
-/** Applications that try many ports of a host, or get more datagrams than they ever answer, as scanners and floods do. */
+/** Benign applications that resemble scans (many ports) or floods (unanswered datagrams). */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Address, TCP, UDP } from './packet.ts';
 import { ephemeral, type Habit, type Scene, spread } from './scene.ts';
@@ -6,7 +6,7 @@ import { ask, talk } from './talk.ts';
 
 const anyOf = ({ inside, rng }: Scene): Address => inside(rng.between(20, 90));
 
-/** A recorder tells all cameras to send their pictures, and never answers one (RFC 7826). */
+/** A video recorder starts every camera's stream by RTSP (RFC 7826), and then only receives. */
 export const surveillance: Habit = (scene, atUs) => {
   const { rng, inside, packets } = scene;
   const recorder = inside(15);
@@ -40,7 +40,7 @@ export const collecting: Habit = (scene, atUs) => {
   }
 };
 
-/** A telephone exchange gets music and announcements from its provider, for callers who have nothing to say to them. */
+/** A PBX receives one-way audio from its provider: hold music and announcements. */
 export const waitingLine: Habit = (scene, atUs) => {
   const { rng, inside, outside, packets } = scene;
   const [exchange, provider] = [inside(16), outside()];
@@ -58,7 +58,7 @@ export const waitingLine: Habit = (scene, atUs) => {
   }
 };
 
-/** Which servers are there to play on? Many run on one host, at a port each, and lists are never up to date. */
+/** A game queries an outdated server list. Many servers share a host, each on its own port. */
 export const serverList: Habit = (scene, atUs) => {
   const { rng, outside } = scene;
   const client = anyOf(scene);
@@ -74,7 +74,7 @@ export const serverList: Habit = (scene, atUs) => {
   }
 };
 
-/** Who has the rest of the file? Of those who had some of it, most have gone, each from a port of his own. */
+/** A BitTorrent client contacts peers, mostly on random ports. Most of them are offline. */
 export const fileSharing: Habit = (scene, atUs) => {
   const { rng, outside, packets } = scene;
   const client = anyOf(scene);
@@ -100,7 +100,7 @@ export const fileSharing: Habit = (scene, atUs) => {
   }
 };
 
-/** Each file over a connection to another port, which the server has named (FTP, passive); now and then one is blocked. */
+/** Passive FTP: the server names a new port for each file. One transfer in ten is blocked. */
 export const passiveFiles: Habit = (scene, atUs) => {
   const { rng, outside, packets } = scene;
   const [client, server] = [anyOf(scene), outside()];
@@ -128,7 +128,7 @@ export const passiveFiles: Habit = (scene, atUs) => {
   control.close('client');
 };
 
-/** Two browsers look for a way to each other: each address and port that one may have is tried (ICE, RFC 8445). */
+/** Two browsers set up a call by trying each candidate address and port (ICE, RFC 8445). */
 export const videoCall: Habit = (scene, atUs) => {
   const { rng, inside, outside, packets } = scene;
   const [client, server] = [anyOf(scene), outside()];
@@ -153,7 +153,7 @@ export const videoCall: Habit = (scene, atUs) => {
   }
 };
 
-/** Pages over HTTP/3. Where a firewall lets no datagrams out, each server is asked by TCP a little later. */
+/** Browsing over HTTP/3. If a firewall blocks outbound UDP, the client falls back to TCP. */
 export const modernPages: Habit = (scene, atUs) => {
   const { rng, outside } = scene;
   const client = anyOf(scene);
@@ -174,7 +174,7 @@ export const modernPages: Habit = (scene, atUs) => {
   }
 };
 
-/** A firewall lets nobody ask those who count visitors, so of the servers of each page some are silent. */
+/** A firewall blocks web trackers, so some of each page's servers never answer. */
 export const withoutTrackers: Habit = (scene, atUs) => {
   const { rng, outside, packets } = scene;
   const client = anyOf(scene);

@@ -22,7 +22,10 @@ const fetchFile = ({ rng }: Scene, line: Talk, path: string, isTls: boolean): vo
   line.say('server', Math.round(spread(rng, 300, 8_000)), isTls ? TLS_DATA : 'HTTP/1.1 200 OK');
 };
 
-/** Somebody new loads a page and some of its files. One in ten also opens a spare connection, as browsers do, and never uses it. */
+/**
+ * A new visitor loads a page and some of its files. One in ten also opens a spare connection, as
+ * browsers do, and never uses it.
+ */
 const visit = (scene: Scene, site: Site, atUs: number): void => {
   const { rng } = scene;
   const ends = { ...site, client: scene.outside(), atUs };
@@ -62,7 +65,7 @@ export const visitors = (
 const commonest = <T>(all: readonly T[], keyOf: (one: T) => string | number): readonly T[] =>
   [...Map.groupBy(all, keyOf).values()].reduce((a, b) => (b.length > a.length ? b : a), []);
 
-/** The host that gets most of the attack. Its visitors use the port that is attacked, if that is one port of TCP. */
+/** The attack's main target. Visitors use the attacked TCP port if one dominates, else HTTPS. */
 const siteOf = (scene: Scene, attack: readonly LabPacket[]): Site => {
   const isInside = insideOf(scene);
   const inbound = attack.filter(({ to }) => isInside(to));

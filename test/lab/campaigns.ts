@@ -1,6 +1,6 @@
 /**
- * Floods that last, and whose attacker reacts: they change their protocol or port, use several at once, pause or grow. Finding them
- * is easy. The question is whether the policies keep up.
+ * Long floods by an attacker who adapts: they change protocol or port, use several at once, pause
+ * or change rate. They are easy to detect, and test whether the policies keep up.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Address, ICMP, ICMP6, type LabPacket, TCP, UDP } from './packet.ts';
@@ -12,7 +12,7 @@ const ESP = 50;
 
 export type Wave = {
   readonly vector: (typeof VECTORS)[number];
-  /** Without it, each packet goes to another port. */
+  /** If undefined, each packet goes to a random port. */
   readonly port?: number | undefined;
   readonly fromS: number;
   readonly lastsS: number;
@@ -66,12 +66,12 @@ const portHopping = (scene: Scene): readonly Wave[] => {
   }));
 };
 
-/** It outlasts its first policy, which has ten minutes. */
+/** A flood that outlasts its first policy, which expires after ten minutes. */
 const lasting = (scene: Scene): readonly Wave[] => [
   { ...anyWave(scene, 0, scene.rng.between(900, 1_200)), perSecond: spread(scene.rng, 250, 350) },
 ];
 
-/** It comes back after its incident has ended, while the first policy is still in force. */
+/** A flood that resumes after its incident has ended, while the first policy is still in force. */
 const returning = (scene: Scene): readonly Wave[] => {
   const first = { ...anyWave(scene, 0, 20), perSecond: spread(scene.rng, 250, 350) };
   return [first, { ...first, fromS: scene.rng.between(360, 560), lastsS: 500 }];

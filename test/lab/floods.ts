@@ -1,6 +1,6 @@
 /**
- * Floods: what a victim is sent that it never asked for. Rates, sources, ports and sizes are the attacker's choice; that
- * there is more than the victim can use is not.
+ * Floods of unsolicited traffic. An attacker can choose rates, sources, ports and sizes, but cannot
+ * avoid sending more than the victim can use.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
@@ -36,7 +36,7 @@ const flood = (shape: Shape): Flood => {
 
 type Senders = { readonly next: () => Address; readonly areMany: boolean };
 
-/** One host, a few, a botnet, or addresses that are made up. */
+/** Picks the sources: one host, a few, a botnet, or random spoofed addresses. */
 const sourcesOf = (scene: Scene): Senders => {
   const { rng, outside } = scene;
   const count = rng.pick([1, rng.between(2, 9), rng.between(10, 200), 0]);
@@ -46,8 +46,8 @@ const sourcesOf = (scene: Scene): Senders => {
 };
 
 /**
- * One service, a few, or any port. A few hosts that send one packet to each port of another are scanners by every definition,
- * however fast they are; so floods of any port are of many.
+ * Picks the target ports: one, a few, or random ones. Random ports are used only with many sources,
+ * because a few hosts that send one packet to each port are scanners at any speed.
  */
 const portsOf = ({ rng }: Scene, { areMany }: Senders): (() => number) => {
   const ports = Array.from({ length: rng.pick([1, 1, 4]) }, () =>
@@ -78,7 +78,10 @@ export const flagFlood = tcpFlood(({ rng }) => {
   return rng.unit() < 0.5 ? () => one : () => rng.between(0, 63);
 });
 
-/** Servers answer SYN that were sent in the victim's name (Bock et al., USENIX Security 2021, and older). */
+/**
+ * Servers answer SYNs that were spoofed with the victim's address (Bock et al., USENIX Security
+ * 2021, and earlier work).
+ */
 export const synAckReflection = flood((scene) => {
   const { rng, outside } = scene;
   const servers = Array.from({ length: rng.between(20, 400) }, outside);
@@ -110,7 +113,7 @@ export const icmpFlood = flood((scene) => {
   return () => ({ from: sources.next(), protocol: isV6 ? ICMP6 : ICMP, icmpType, payload });
 });
 
-/** Pieces of datagrams whose beginning never comes. */
+/** IP fragments whose first fragment never arrives. */
 export const fragmentFlood = flood((scene) => {
   const { rng } = scene;
   const sources = sourcesOf(scene);
@@ -122,7 +125,7 @@ export const fragmentFlood = flood((scene) => {
   });
 });
 
-/** Protocols that nobody expects: GRE, ESP, SCTP, or any number. */
+/** A flood with an unusual IP protocol: GRE, ESP, SCTP, or a random number. */
 export const protocolFlood = flood((scene) => {
   const { rng } = scene;
   const sources = sourcesOf(scene);
@@ -133,7 +136,7 @@ export const protocolFlood = flood((scene) => {
 
 type Amplifier = readonly [port: number, bytes: number];
 
-/** CISA TA14-017A, and services that were found later. */
+/** UDP ports and response sizes of the amplifiers in CISA TA14-017A, and of some found later. */
 const AMPLIFIERS: readonly [Amplifier, ...Amplifier[]] = [
   [53, 1_200],
   [53, 460],
@@ -163,7 +166,7 @@ export const amplification = flood((scene) => {
   });
 });
 
-/** The same, as one of the servers sees it that are made to send: somebody asks it in the name of the victim. */
+/** Amplification as a reflector sees it: the requests are spoofed with the victim's address. */
 export const reflecting = (scene: Scene): void => {
   const { rng, outside, inside, beganUs } = scene;
   const ends = { client: outside(), server: inside(rng.between(2, 250)) };
@@ -180,8 +183,8 @@ export const reflecting = (scene: Scene): void => {
 };
 
 /**
- * DHCP starvation: one machine asks for address after address, each in another name (Yersinia, DHCPig). Whoever asks has no
- * address yet, so that all requests come from 0.0.0.0.
+ * DHCP starvation: one machine requests lease after lease, each for a new MAC address (Yersinia,
+ * DHCPig). A DHCP client has no IP address yet, so all requests come from 0.0.0.0.
  */
 export const starvation = (scene: Scene): void => {
   const { rng, beganUs, packets } = scene;
@@ -203,7 +206,7 @@ export const starvation = (scene: Scene): void => {
 
 const ALL_NODES = parseIp('ff02::1')!;
 
-/** Routers and neighbours that do not exist, announced to everybody until nobody finds the way (RFC 6104; THC-IPv6). */
+/** Rogue router or neighbour advertisements to all nodes disrupt routing (RFC 6104; THC-IPv6). */
 export const routerStorm = (scene: Scene): void => {
   const { rng, beganUs, packets } = scene;
   const perSecond = spread(rng, ...PER_SECOND);
@@ -218,12 +221,12 @@ export const routerStorm = (scene: Scene): void => {
   }
 };
 
-/** More than a large network needs when it comes up. */
+/** More ARP messages than a large network sends when it starts up. */
 const ARP_MESSAGES = 12_000;
 
 /**
- * A storm of ARP. A loop between switches repeats the few messages that it has caught, and so does a program that asks for one
- * host or announces itself. Others make up a sender for each message, of the own network or of any.
+ * An ARP storm. A switching loop repeats a few messages, and so does a program that keeps asking
+ * for one host or announcing itself. Other tools spoof a new local or external sender each time.
  */
 export const arpStorm = (scene: Scene): void => {
   const { rng, inside, outside, beganUs, packets } = scene;

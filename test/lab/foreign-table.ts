@@ -1,7 +1,8 @@
 /**
- * Packets as the original CICFlowMeter would put them into a table, with the faults that Engelen, Rimmer and Joosen found
- * (IEEE SPW 2021): the padding of short frames is payload; the first FIN ends a flow, so that what follows it is a flow of its own; the first packet counts twice
- * in the lengths; a flag counts once; ratios are whole numbers. Its times have no seconds, as in the published tables.
+ * Builds a flow table as the original CICFlowMeter would, with the bugs that Engelen, Rimmer and
+ * Joosen found (IEEE SPW 2021): Ethernet padding counts as payload; the first FIN ends a flow, so
+ * the rest becomes a new flow; the first packet counts twice in the lengths; flag counts stop at 1;
+ * ratios are rounded down. Timestamps have no seconds, as in the published tables.
  */
 import { config } from '#actors/features/config.ts';
 import { createMeter, type FlowBatch } from '#actors/features/meter/meter.ts';
@@ -32,7 +33,7 @@ const padded = (packet: LabPacket): LabPacket => {
   return isBare && !isSyn ? { ...packet, payload: PADDING_BYTES } : packet;
 };
 
-/** Each packet with the number of the flow that it belongs to within its conversation. */
+/** Pairs each packet with the index of its flow within the connection. Every FIN ends a flow. */
 const splitAtFin = (packets: readonly LabPacket[]): (readonly [LabPacket, number])[] => {
   const ended = new Map<string, number>();
   return packets
@@ -54,7 +55,7 @@ const FLAG_COUNTS = [
   F.ack_flag_cnt,
 ];
 
-/** Looked for in the first packet of a flow alone, which is a SYN and has neither. */
+/** CICFlowMeter counts PSH and URG only in a flow's first packet, a SYN, which has neither. */
 const FIRST_ONLY = [F.fwd_psh_flags, F.bwd_psh_flags, F.fwd_urg_flags, F.bwd_urg_flags];
 
 const distort = (batch: FlowBatch, firstBytes: ReadonlyMap<string, number>): FlowBatch => {
@@ -78,7 +79,7 @@ const distort = (batch: FlowBatch, firstBytes: ReadonlyMap<string, number>): Flo
   return batch;
 };
 
-/** Rows as the reader of tables gives them, in batches. */
+/** Returns batches of rows in the format of the flow table reader. */
 export const foreignTable = (packets: readonly LabPacket[]): readonly FlowBatch[] => {
   const meter = createMeter(config.parse({ flowsMax: 1 << 18 }));
   const batches: FlowBatch[] = [];

@@ -1,11 +1,11 @@
-/** The web requests among the lab's packets, for the models of logs and for programs that read HTTP strictly. */
+/** Finds HTTP exchanges in the lab's packets, for simulated logs and strict HTTP parsers. */
 import { endOf, type LabPacket, TCP } from './packet.ts';
 
 /** Some scenarios write no more than the beginning of the first line. */
 const REQUEST = /^([A-Z]{3,8}) (\/.*?)(?: HTTP\/1\.[01])?(?=\r\n|$)/;
 const ANSWER = /^HTTP\/1\.[01] (\d{3})/;
 
-/** A request or an answer: its first segment, and the bytes of all. */
+/** A request or response: its first segment, and the payload bytes of all its segments. */
 type Message = { readonly first: LabPacket; bytes: number };
 
 export type WebExchange = { readonly request: Message; answer?: Message };
@@ -13,7 +13,7 @@ export type WebExchange = { readonly request: Message; answer?: Message };
 const wayOf = (from: LabPacket['from'], fromPort = 0, to: LabPacket['to'], toPort = 0): string =>
   endOf(from, fromPort) + endOf(to, toPort);
 
-/** `packets` are in the order of their times. */
+/** `packets` must be sorted by time. */
 export const webExchangesIn = (packets: readonly LabPacket[]): readonly WebExchange[] => {
   const exchanges: WebExchange[] = [];
   const asked = new Map<string, WebExchange>();
@@ -38,7 +38,7 @@ export const webExchangesIn = (packets: readonly LabPacket[]): readonly WebExcha
   return exchanges;
 };
 
-/** `GET /` alone stands for any request, and not for one for the home page. */
+/** A bare `GET /` is a placeholder for any request, not the home page, so it becomes `/item`. */
 const headOf = ({ first }: Message): string =>
   (first.text ?? '')
     .replace(/^\w+ \/$/, '$&item')
@@ -48,7 +48,7 @@ const headOf = ({ first }: Message): string =>
 const headerOf = (message: Message | undefined, name: string): string | undefined =>
   message && new RegExp(`\r\n${name}: ?([^\r]*)`, 'i').exec(headOf(message))?.[1];
 
-/** What logs have of it by default. */
+/** The fields of an exchange that HTTP logs contain by default. */
 export const loggedOf = ({ request, answer }: WebExchange) => {
   const [, method, target] = REQUEST.exec(headOf(request))!;
   return {
@@ -63,7 +63,7 @@ export const loggedOf = ({ request, answer }: WebExchange) => {
 
 const LENGTH_DIGITS = 9;
 
-/** With the length of its body in the head, where the first segment has room for that. */
+/** Returns the first segment with complete headers, including Content-Length, if they fit. */
 const completed = (message: Message): LabPacket => {
   const { first, bytes } = message;
   const known = headOf(message)
@@ -77,7 +77,10 @@ const completed = (message: Message): LabPacket => {
   return { ...first, text: headWith(bytes - headBytes) + body };
 };
 
-/** The lab writes only the beginning of what is said. Here each request and answer gets a head that tells where it ends. */
+/**
+ * The lab writes only the start of each message. This completes the headers of answered requests
+ * and their responses, so that a parser can tell where each ends.
+ */
 export const withWholeHeads = (packets: readonly LabPacket[]): readonly LabPacket[] => {
   const ordered = packets.toSorted((a, b) => a.timeUs - b.timeUs);
   const messages = webExchangesIn(ordered).flatMap(({ request, answer }) =>

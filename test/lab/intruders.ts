@@ -1,16 +1,16 @@
 /**
- * What comes after a break-in: calls for orders, logins on the neighbours, files that leave. Nobody is in a hurry. Ranges are
- * those of published frameworks: sleeps from seconds to a quarter of an hour, with a jitter of up to a half.
+ * Slow activity after a compromise: C2 beacons, lateral movement and exfiltration. The ranges are
+ * those of published C2 frameworks: sleeps from seconds to 15 minutes, with up to 50% jitter.
  */
 import { type Address, ICMP, ICMP6 } from './packet.ts';
 import { exchange, HOUR_S, reading, upload } from './routines.ts';
 import { type Scene, spread } from './scene.ts';
 
-/** The same host before the break-in and after it. */
+/** Derived from the start time, so that the history and the attack use the same host. */
 const victimNumber = ({ beganUs }: Scene): number => 20 + (Math.floor(beganUs / 1e6) % 30);
 const victimOf = (scene: Scene): Address => scene.inside(victimNumber(scene));
 
-/** People at work, the later victim among them. */
+/** The history before an attack: twelve hosts browse the web, including the later victim. */
 export const before =
   (hours: number) =>
   (scene: Scene): void => {
@@ -18,14 +18,14 @@ export const before =
     const others = Array.from({ length: 12 }, (_, i) => 20 + ((victim - 20 + i) % 30));
     reading(scene, others, hours * HOUR_S, 900);
     const { beganUs, outside } = scene;
-    // Somebody has been here since the first minute.
+    // Every host is seen within the first minute.
     for (const host of others) {
       const ends = { client: scene.inside(host), server: outside(), port: 443 };
       exchange(scene, { ...ends, atUs: beganUs + host * 1e6 }, 900, 9_000);
     }
   };
 
-/** Returns when the last of `count` calls was made, s after the beginning. */
+/** Sends `count` beacons. Returns when the next would be due, in seconds since the scene began. */
 const callHome = (scene: Scene, fromS: number, count: number, everyS: number): number => {
   const { rng, beganUs, outside } = scene;
   const ends = { client: victimOf(scene), server: outside() };
@@ -37,7 +37,7 @@ const callHome = (scene: Scene, fromS: number, count: number, everyS: number): n
   let atS = fromS;
   for (let i = 0; i < count; i += 1) {
     const varied = (bytes: number): number => Math.round(bytes * (1 + noise * rng.unit()));
-    // Now and then there is something to do, whose result goes back.
+    // Occasionally the server sends a task, and the host returns the result.
     const isOrder = rng.unit() < 0.06;
     const sizes = isOrder ? [varied(up) * 6, varied(down) * 20] : [varied(up), varied(down)];
     exchange(scene, { ...ends, port, atUs: beganUs + atS * 1e6 }, sizes[0]!, sizes[1]!);
@@ -51,7 +51,7 @@ export const callbacks = (scene: Scene): void => {
   callHome(scene, rng.between(4_000, 7_000), rng.between(45, 90), spread(rng, 4, 900));
 };
 
-/** The intruder looks around from a host that calls him, and logs in wherever the same password works. */
+/** Lateral movement: a beaconing host logs in to its neighbours with a reused password. */
 export const spreading = (scene: Scene): void => {
   const { rng, inside, beganUs } = scene;
   const victim = victimNumber(scene);
@@ -72,7 +72,7 @@ export const spreading = (scene: Scene): void => {
   }
 };
 
-/** Whatever was worth taking goes to one address, in a few large pieces or in many. */
+/** Exfiltration to one external address, in one upload or split into several. */
 export const theft = (scene: Scene): void => {
   const { rng, beganUs, outside } = scene;
   const ends = { client: victimOf(scene), server: outside(), port: rng.pick([443, 22, 21, 8443]) };

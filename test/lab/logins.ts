@@ -1,6 +1,7 @@
 /**
- * Passwords tried one after the other. Each protocol's sizes and words are those of its specification: RFC 959 (FTP), 4253
- * and 4252 (SSH), 4954 (SMTP), 9051 (IMAP), 1939 (POP3), 9110 (HTTP), 6143 (VNC), MS-RDPBCGR and MS-CSSP (RDP).
+ * Password guessing. Message sizes and contents follow each protocol's specification: RFC 959
+ * (FTP), 4253 and 4252 (SSH), 4954 (SMTP), 9051 (IMAP), 1939 (POP3), 9110 (HTTP), 6143 (VNC),
+ * MS-RDPBCGR and MS-CSSP (RDP).
  */
 import type { Random } from '#actors/telemetry/synthetic/random.ts';
 import { type Scene, spread } from './scene.ts';
@@ -16,7 +17,7 @@ const USUAL: { readonly [S in Service]: readonly [number, ...number[]] } = {
   form: [80, 8080],
 };
 
-/** `tries` passwords that are all wrong, until the connection ends. */
+/** Sends `tries` wrong passwords over one connection, or one if the server then disconnects. */
 type Guesses = (rng: Random, line: Talk, tries: number) => void;
 
 const ssh: Guesses = (rng, line, tries) => {
@@ -30,7 +31,7 @@ const ssh: Guesses = (rng, line, tries) => {
   line.say('client', rng.between(44, 68));
   const accepted = rng.between(44, 68);
   line.say('server', accepted);
-  // A refusal names the methods that are left.
+  // A failure message lists the remaining authentication methods, so it can be longer.
   const refused = accepted + rng.pick([0, 8, 16, 32]);
   for (let i = 0; i < tries; i += 1) {
     line.say('client', rng.between(84, 148));
@@ -39,7 +40,7 @@ const ssh: Guesses = (rng, line, tries) => {
   }
 };
 
-/** A greeting, and for each guess some lines and a refusal. */
+/** A line-based protocol: the server's greeting, then commands and a refusal for each guess. */
 const lines =
   (
     hello: string,
@@ -60,7 +61,10 @@ const lines =
     }
   };
 
-/** Without whole headers a request would look cut off. A digest hides whether the password is new. */
+/**
+ * The headers are complete, or the request would look truncated. Digest authentication hides
+ * whether the password changes.
+ */
 const WITH_DIGEST = ' HTTP/1.1\r\nHost: a\r\nAuthorization: Digest username="admin"\r\n\r\n';
 
 const http: Guesses = (rng, line, tries) => {
@@ -80,7 +84,7 @@ const http: Guesses = (rng, line, tries) => {
 
 const HTML = 'Content-Type: text/html; charset=utf-8';
 
-/** The page comes again, or the browser is sent back to it. Fields have the names that the site gave them. */
+/** A failed login returns the form again or redirects to it. Field names vary by site. */
 const form: Guesses = (rng, line, tries) => {
   const user = rng.pick(['log', 'username', 'email', 'user[login]']);
   const secret = rng.pick(['pwd', 'password', 'passwd', 'user[password]']);
@@ -100,7 +104,7 @@ const form: Guesses = (rng, line, tries) => {
   }
 };
 
-/** One guess a connection: the server hangs up after it. */
+/** One guess per connection, because the server disconnects after it. */
 const rdp: Guesses = (rng, line) => {
   line.say('client', rng.between(19, 60), '\x03\0\0\x13\x0e\xe0\0\0\0\0\0\x01');
   line.say('server', 19, '\x03\0\0\x13\x0e\xd0\0\0\0\0\0\x02');
@@ -167,7 +171,7 @@ const GUESSES: { readonly [S in Service]: Guesses } = {
   ),
 };
 
-/** 0.5 to 20 sessions a second for a minute, at the usual port or at any. */
+/** 0.5 to 20 sessions a second for a minute (at most 400), on the usual port or a random one. */
 export const guessing =
   (service: Service, usualPort: boolean) =>
   (scene: Scene): void => {

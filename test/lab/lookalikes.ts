@@ -1,4 +1,4 @@
-/** What honest programs do that looks like somebody else's orders at first sight, one sign at a time. */
+/** Benign traffic that resembles a compromised host (orders.ts), one indicator at a time. */
 import { askServices, bring, chat, dotted, fetch, jumble, manage, tryInVain } from './orders.ts';
 import type { Address } from './packet.ts';
 import { type Habit, type Scene, spread } from './scene.ts';
@@ -6,7 +6,7 @@ import { talk } from './talk.ts';
 
 const anyOf = ({ inside, rng }: Scene): Address => inside(rng.between(20, 90));
 
-/** A page that is kept up to date asks under a session and a time that are made up, always at the same address. */
+/** A live page polls one path, with a random session ID and timestamp in the query. */
 export const livePage: Habit = (scene, atUs) => {
   const { rng, outside } = scene;
   const ends = { client: anyOf(scene), server: outside(), port: rng.pick([80, 8080]) };
@@ -18,7 +18,7 @@ export const livePage: Habit = (scene, atUs) => {
   }
 };
 
-/** Somebody writes in a forum: forms, pages and pictures. Another page talks with its server for as long as it is open. */
+/** A user reads and posts in a forum. Another user's open page keeps sending AJAX requests. */
 export const forum: Habit = (scene, atUs) => {
   const { rng, outside } = scene;
   const writer = { client: anyOf(scene), server: outside(), port: 80 };
@@ -37,7 +37,7 @@ export const forum: Habit = (scene, atUs) => {
   }
 };
 
-/** A cluster asks its programs by the clock whether they live, and hears the same each time. */
+/** A cluster polls health endpoints at a fixed interval, and always gets the same response. */
 export const healthChecks: Habit = (scene, atUs) => {
   const { inside } = scene;
   const [client, server] = [inside(8), inside(10)];
@@ -51,7 +51,7 @@ export const healthChecks: Habit = (scene, atUs) => {
 
 const PROGRAM = 'MZ\x90\0\x03\0\0\0\x04\0\0\0\xff\xff\0\0';
 
-/** A driver, by its own name. */
+/** A driver download: an executable that is openly named `.exe`. */
 export const setup: Habit = (scene, atUs) => {
   const { rng, outside } = scene;
   const ends = { client: anyOf(scene), server: outside(), port: 80, atUs };
@@ -64,7 +64,7 @@ export const setup: Habit = (scene, atUs) => {
   fetch(scene, ends, asked, 900_000, `HTTP/1.1 200 OK\r\n${type}\r\n\r\n${PROGRAM}`);
 };
 
-/** Somebody puts pictures on a share, and somebody else looks at the services of the same server. */
+/** One host copies pictures to an SMB share, and another queries that server's services. */
 export const fileServer: Habit = (scene, atUs) => {
   const { inside } = scene;
   const server = inside(5);
@@ -72,7 +72,7 @@ export const fileServer: Habit = (scene, atUs) => {
   askServices(scene, { client: inside(11), server, port: 135, atUs: atUs + 5e6 });
 };
 
-/** What is installed where? Each host is asked through its management, one value after the other. */
+/** A software inventory queries each host over WMI, one value at a time. */
 export const inventory: Habit = (scene, atUs) => {
   const { inside } = scene;
   for (let i = 0; i < 30; i += 1) {
@@ -82,7 +82,7 @@ export const inventory: Habit = (scene, atUs) => {
   }
 };
 
-/** Each peer of a file sharing network has made its own certificate. */
+/** TLS connections to file-sharing peers, each with a self-signed certificate. */
 export const peers: Habit = (scene, atUs) => {
   const { rng, outside } = scene;
   const client = anyOf(scene);
@@ -99,7 +99,10 @@ export const peers: Habit = (scene, atUs) => {
   }
 };
 
-/** A client of an older net looks for peers that have long gone, most of them at the two or three ports that its programs had. */
+/**
+ * A client of an old P2P network tries peers that are mostly offline, usually on the network's two
+ * or three default ports.
+ */
 export const lostPeers: Habit = (scene, atUs) => {
   const { rng, outside } = scene;
   const client = anyOf(scene);
@@ -130,7 +133,7 @@ export const lostPeers: Habit = (scene, atUs) => {
   }
 };
 
-/** Tills in forty towns are looked after from here, until their provider fails. */
+/** A host manages tills in forty branches over SSH, until their Internet provider fails. */
 export const branches: Habit = (scene, atUs) => {
   const { outside, inside } = scene;
   const client = inside(11);
@@ -146,7 +149,7 @@ export const branches: Habit = (scene, atUs) => {
   });
 };
 
-/** A file over FTP: the client opens a connection for it, and says nothing there. Then somebody has a chat about it. */
+/** An FTP data connection, in which the client sends nothing, followed by an IRC session. */
 export const publicArchive: Habit = (scene, atUs) => {
   const { rng, outside } = scene;
   const [client, server] = [anyOf(scene), outside()];
@@ -158,8 +161,8 @@ export const publicArchive: Habit = (scene, atUs) => {
 };
 
 /**
- * A class logs in to a site from behind one address, and each gets his own pages. Beside it, a program asks a
- * camera how it is, and says the same password each time.
+ * Thirty pupils log in to a site from one address, and each gets a different page. Meanwhile a
+ * program polls a camera's status, with the same password each time.
  */
 export const classroom: Habit = (scene, atUs) => {
   const { rng, inside, outside } = scene;
@@ -178,7 +181,7 @@ export const classroom: Habit = (scene, atUs) => {
   }
 };
 
-/** With how many seconds between two of each, in an office that has all of them. */
+/** Each activity with its mean interval in seconds, in an office that has all of them. */
 export const LOOKALIKES: readonly (readonly [habit: Habit, everyS: number])[] = [
   [livePage, 600],
   [forum, 900],

@@ -1,10 +1,10 @@
-/** What a sensor hears of a scenario where its mirror port is set up badly, or is too busy. The hosts notice nothing of it. */
+/** What a sensor captures on a misconfigured or overloaded mirror port. Hosts are unaffected. */
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { type Address, type LabPacket, TCP } from './packet.ts';
 import type { Scenario } from './scenarios.ts';
 import { insideOf, NAT_ADDRESS, recorded, type Scene } from './scene.ts';
 
-/** What is heard of one packet. `serial` counts the packets of the scene. */
+/** Returns the captured copies of a packet, if any. `serial` is its index in the scene. */
 type Fault = (scene: Scene, packet: LabPacket, serial: number) => readonly LabPacket[];
 
 const losing =
@@ -12,7 +12,7 @@ const losing =
   ({ rng }, packet) =>
     rng.unit() < share ? [] : [packet];
 
-/** Each copy has passed one more switch, and the last two of four a router as well. */
+/** Duplicates packets. Each copy has passed one more switch; copies 3 and 4 also a router. */
 const repeating =
   (times: number): Fault =>
   ({ rng }, packet, serial) =>
@@ -23,7 +23,7 @@ const repeating =
       ttl: (packet.ttl ?? 64) - (copy >> 1),
     }));
 
-/** The path is at fault, not the port: TCP sends some of its data again, later than a switch would copy it. */
+/** TCP retransmissions, caused by the path, not the port. They come later than duplicates do. */
 const resending =
   (share: number): Fault =>
   ({ rng }, packet) => {
@@ -31,7 +31,7 @@ const resending =
     return [packet, { ...packet, timeUs: packet.timeUs + rng.between(6_000, 20_000) }];
   };
 
-/** The port is on the far side of the router, which gives all machines one address, and each of their ports another one. */
+/** The mirror port is outside a NAT, which maps all hosts to one address and rewrites ports. */
 const translated: Fault = (scene, packet) => {
   const [isOut, isIn] = [insideOf(scene)(packet.from), insideOf(scene)(packet.to)];
   if (isOut === isIn) return [];

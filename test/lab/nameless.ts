@@ -1,4 +1,4 @@
-/** Behaviour that no rule or habit has a name for: all of it is answered, none of it is fast, and nobody else here does it. */
+/** Anomalies that no rule or habit covers: answered, slow, and unlike any other host's traffic. */
 import { type Address, ICMP } from './packet.ts';
 import { exchange, HOUR_S } from './routines.ts';
 import { type Scene, spread } from './scene.ts';
@@ -13,7 +13,7 @@ const ping = ({ packets }: Scene, from: Address, to: Address, atUs: number): voi
   packets.push({ ...echo, timeUs: Math.round(atUs) + 700, from: to, to: from, icmpType: 0 });
 };
 
-/** A day and more, in few packets: people open pages, a resolver asks around, a monitor pings, a program asks its database. */
+/** A sparse baseline of 27 hours: browsing, DNS resolution, monitoring pings, database queries. */
 export const ordinaryDay = (scene: Scene): void => {
   const { rng, inside, outside, beganUs } = scene;
   const sites = Array.from({ length: 80 }, outside) as [Address, ...Address[]];
@@ -41,12 +41,12 @@ export const ordinaryDay = (scene: Scene): void => {
   now(1_800, 16, (atUs) => ping(scene, inside(8), inside(rng.between(20, 19 + PEOPLE)), atUs));
 };
 
-/** Makes what the host does once. */
+/** Returns a function that performs the anomalous action once. */
 type Kind = (scene: Scene, client: Address) => (atUs: number) => void;
 
 const sizeOf = ({ rng }: Scene): number => Math.round(spread(rng, 100, 1_400));
 
-/** It talks with every machine of the network, at a port that none of them has used. */
+/** The host connects to machines all over the network, on a port that none of them has used. */
 const mesh: Kind = (scene, client) => {
   const port = scene.rng.between(10_000, 30_000);
   return (atUs) => {
@@ -55,7 +55,7 @@ const mesh: Kind = (scene, client) => {
   };
 };
 
-/** One server, and another port each time. */
+/** The host connects to one server, on a random port each time. */
 const hopping: Kind = (scene, client) => {
   const server = scene.outside();
   return (atUs) => {
@@ -64,23 +64,23 @@ const hopping: Kind = (scene, client) => {
   };
 };
 
-/** It is a node of an overlay, whose members all answer. */
+/** The host joins an overlay network, whose peers all answer. */
 const overlay: Kind = (scene, client) => (atUs) => {
   const ends = { client, server: scene.outside(), port: scene.rng.between(10_000, 60_000), atUs };
   ask(scene, ends, sizeOf(scene), sizeOf(scene));
 };
 
-/** It reads a service of the own network empty, a record with each connection. */
+/** The host scrapes an internal service, one record per connection. */
 const harvest: Kind = (scene, client) => {
   const ends = { client, server: scene.inside(7), port: scene.rng.between(7_000, 9_000) };
   return (atUs) => exchange(scene, { ...ends, atUs }, sizeOf(scene), 2 * sizeOf(scene));
 };
 
-/** It keeps watch on who is there. */
+/** The host keeps pinging internal addresses to see which are up. */
 const rollCall: Kind = (scene, client) => (atUs) =>
   ping(scene, client, scene.inside(scene.rng.between(40, 250)), atUs);
 
-/** One of these for 15 to 40 minutes, one to five times a second: by somebody's machine, or by one that has just come. */
+/** A known or a new host does one of the above 1 to 5 times a second, for 15 to 40 minutes. */
 export const nameless = (scene: Scene): void => {
   const { rng, inside, beganUs } = scene;
   const client = inside(rng.unit() < 0.5 ? rng.between(20, 19 + PEOPLE) : 39);

@@ -1,4 +1,4 @@
-/** Questions to name servers (RFC 1035): of people and programs, and of those who hide data in them or look for their master. */
+/** DNS traffic (RFC 1035): benign lookups, tunnels, searches for a C2 domain, and floods. */
 import type { Random } from '#actors/telemetry/synthetic/random.ts';
 import { UDP } from './packet.ts';
 import { ephemeral, type Scene, spread } from './scene.ts';
@@ -17,7 +17,7 @@ const messageOf = (name: string, type: number, flags: number, answers: number): 
 const FOUND = 0x8180;
 const NO_SUCH_NAME = 0x8183;
 
-/** `answerBytes` 0: there is no such name. */
+/** Adds a query and its response, which is NXDOMAIN if `answerBytes` is 0. */
 export const lookUp = (
   scene: Scene,
   { client, server, port, atUs, clientPort = ephemeral(scene.rng) }: Ends,
@@ -46,7 +46,7 @@ const encoded = (rng: Random, bytes: number): string =>
 
 const resolverOf = (scene: Scene) => (scene.rng.unit() < 0.7 ? scene.inside(3) : scene.outside());
 
-/** A tunnel, or files that leave through questions (iodine, dnscat2 and their like): any type, any length that fits. */
+/** DNS tunnelling or exfiltration (as by iodine or dnscat2), with varied types and lengths. */
 export const nameChannel = (scene: Scene): void => {
   const { rng, inside, beganUs } = scene;
   const ends = { client: inside(rng.between(20, 49)), server: resolverOf(scene), port: 53 };
@@ -67,7 +67,10 @@ export const nameChannel = (scene: Scene): void => {
   }
 };
 
-/** Its master has one of many names, and the others do not exist (Antonakakis et al., USENIX Security 2012). */
+/**
+ * Malware searches generated domains (DGA) for its C2 server, and nearly all of them do not exist
+ * (Antonakakis et al., USENIX Security 2012).
+ */
 export const nameSearch = (scene: Scene): void => {
   const { rng, inside, beganUs } = scene;
   const ends = { client: inside(rng.between(20, 49)), server: resolverOf(scene), port: 53 };
@@ -80,7 +83,7 @@ export const nameSearch = (scene: Scene): void => {
   }
 };
 
-/** Long names are made by machines for machines: of content networks, storage, virus scanners. */
+/** A benign generated name, as CDNs, cloud storage and virus scanners use. */
 const serviceName = (rng: Random): string =>
   rng.pick([
     () => `d${letters(rng, 13)}.cloudfront.net`,
@@ -90,7 +93,7 @@ const serviceName = (rng: Random): string =>
     () => `www.${letters(rng, 6)}.org`,
   ])();
 
-/** Each message makes a mail server ask lists of senders and of contents, which mostly do not know them. */
+/** A mail server checks a message against sender and content blocklists. Most return NXDOMAIN. */
 const mailNames = (scene: Scene, atUs: number): void => {
   const { rng, inside } = scene;
   const ends = { client: inside(6), server: inside(3), port: 53, atUs };
@@ -104,7 +107,7 @@ const mailNames = (scene: Scene, atUs: number): void => {
   lookUp(scene, ends, `mail2026._domainkey.${sender}`, TYPE.txt, rng.unit() < 0.6 ? 400 : 0);
 };
 
-/** People at work, a mail server all day, and what the resolver itself asks the world. */
+/** Benign lookups by users at work, by a mail server all day, and by the resolver upstream. */
 export const nameLookups = (scene: Scene, lastsS: number): void => {
   const { rng, inside, outside, beganUs } = scene;
   for (let atS = 0; atS < lastsS; atS += rng.gapUs(1 / 60) / 1e6) {
@@ -122,7 +125,7 @@ export const nameLookups = (scene: Scene, lastsS: number): void => {
   }
 };
 
-/** As dnsperf does it: one client asks what the server answers, as fast as both can. */
+/** A query flood like that of dnsperf: one client sends queries, and the server answers all. */
 export const nameFlood = (scene: Scene): void => {
   const { rng, inside, outside, beganUs } = scene;
   const ends = { client: outside(), server: inside(rng.between(2, 250)), port: 53 };

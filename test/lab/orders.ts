@@ -1,6 +1,7 @@
 /**
- * A host that does what somebody else says, over the web and with the hosts next to it. Words are those that programs cannot
- * do without; everything an intruder can choose is drawn: names, ports, sizes, pauses.
+ * Traffic of a compromised host: command and control (C2), and lateral movement. Only the bytes
+ * that a protocol requires are fixed. What an intruder can choose is random: names, ports, sizes
+ * and pauses.
  */
 import type { Random } from '#actors/telemetry/synthetic/random.ts';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
@@ -11,7 +12,7 @@ import { type Ends, type Talk, talk } from './talk.ts';
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz';
 const DIGITS = '0123456789';
 
-/** Letters and digits as a generator of random text gives them, with at least some of both. */
+/** A random string of letters and digits, in which at least every third character is a digit. */
 export const jumble = (rng: Random, length: number): string =>
   Array.from({ length }, (_, i) => {
     const letters = i % 3 === 1 || rng.unit() < 0.3 ? DIGITS : LETTERS;
@@ -31,7 +32,7 @@ export type Request = {
 const request = ({ method = 'GET', path, host, form = '' }: Request): string =>
   `${method} ${path} HTTP/1.1\r\nHost: ${host}\r\nUser-Agent: Mozilla/5.0\r\n\r\n${form}`;
 
-/** One web request over a connection of its own; `answer` is what the server says first. */
+/** One HTTP request on its own connection. `answer` is the start of the response. */
 export const fetch = (
   scene: Scene,
   ends: Ends,
@@ -51,7 +52,7 @@ const WORDS = ['news', 'index', 'login', 'admin', 'shop', 'view', 'update', 'ima
 const victimOf = ({ inside, rng }: Scene): Address => inside(rng.between(20, 49));
 const portOf = (rng: Random): number => rng.pick([80, 80, 8080, rng.between(1_024, 60_000)]);
 
-/** What was stolen, or how the host is, goes to addresses that are made up anew each time. */
+/** The host posts stolen data or its status to a new random path each time. */
 export const madeUpReports = (scene: Scene): void => {
   const { rng, outside, beganUs } = scene;
   const [client, server, port] = [victimOf(scene), outside(), portOf(rng)];
@@ -64,7 +65,7 @@ export const madeUpReports = (scene: Scene): void => {
   }
 };
 
-/** What was stolen goes to the same page of a site each time, and nobody ever looks at the site. */
+/** The host repeatedly posts stolen data to one URL, without ever loading a page of the site. */
 export const blindReports = (scene: Scene): void => {
   const { rng, outside, beganUs } = scene;
   const ends = { client: victimOf(scene), server: outside(), port: rng.pick([80, 80, 8080]) };
@@ -77,11 +78,11 @@ export const blindReports = (scene: Scene): void => {
   }
 };
 
-/** A program for Windows begins like this, and one for Linux like that. */
+/** The first bytes of a Windows executable and of a Linux one. */
 const DOS = 'MZ\x90\0\x03\0\0\0\x04\0\0\0\xff\xff\0\0\xb8\0';
 const ELF = '\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x03\0';
 
-/** The next stage is fetched under the name of a picture, a page or a folder. */
+/** The host downloads the next malware stage, disguised as a picture, a page or a folder. */
 export const disguised = (scene: Scene): void => {
   const { rng, outside, beganUs } = scene;
   const ends = { client: victimOf(scene), server: outside(), port: portOf(rng) };
@@ -93,7 +94,7 @@ export const disguised = (scene: Scene): void => {
   fetch(scene, { ...ends, atUs: beganUs + 9e6 }, asked, bytes, answer);
 };
 
-/** The host asks for some pages in turn, and is told the same: there is nothing to do. */
+/** The host polls a few URLs for commands, and always gets the same "no task" response. */
 export const idlePolls = (scene: Scene): void => {
   const { rng, inside, outside, beganUs } = scene;
   const client = victimOf(scene);
@@ -112,7 +113,7 @@ export const idlePolls = (scene: Scene): void => {
 const hex = (text: string): string =>
   Buffer.from(text.replaceAll(' ', ''), 'hex').toString('latin1');
 
-/** RPC as it travels (C706, 12.6): a question to the endpoint mapper, a bind, a call for an object. */
+/** DCE/RPC messages (C706, 12.6): an endpoint mapper query, a bind, and a call on an object. */
 const MAP = `${hex('05000003 10000000 9c000000 02000000 84000000 00000300')}${'\0'.repeat(36)}\x0d`;
 const BIND = hex('05000b03 10000000 74000000 02000000 d016d016 00000000 02000000 00000100');
 const SERVICES = hex('81bb7a36 4498f135 ad3298f0 38001003');
@@ -140,18 +141,18 @@ export const bring = (scene: Scene, ends: Ends, bytes: number): void => {
   line.close('client');
 };
 
-/** Somebody looks at the services of another host, as consoles do. */
+/** Looks up another host's service control manager, as admin consoles do. */
 export const askServices = (scene: Scene, ends: Ends): void =>
   speak(scene, { ...ends, port: 135 }, MAP + SERVICES);
 
-/** Reads (20) or runs (24) something through the management of another host. */
+/** Calls WMI operations on another host: 20 runs a query, and 24 executes a method. */
 export const manage = (scene: Scene, ends: Ends, ...operations: readonly number[]): void =>
   speak(scene, { ...ends, port: 49_154 }, BIND + MANAGEMENT, ...operations.map(callOf));
 
 const plainCallOf = (operation: number): string =>
   `${hex('05000003 10000000 1c010000 07000000 94000000 0000')}${String.fromCharCode(operation)}\0`;
 
-/** From one host a program is started on the next one, in one of the usual ways. */
+/** Remote execution on a neighbouring host, by one of five common techniques. */
 export const remoteStart = (scene: Scene): void => {
   const { rng, inside, beganUs } = scene;
   const [client, server] = [victimOf(scene), inside(rng.between(60, 90))];
@@ -179,7 +180,7 @@ export const remoteStart = (scene: Scene): void => {
   }
 };
 
-/** The first stage only opens a connection; the second one comes over it, and then obeys (Metasploit and its like). */
+/** A stager connects out, and receives the second stage and then commands (as in Metasploit). */
 export const pushed = (scene: Scene): void => {
   const { rng, inside, outside, beganUs } = scene;
   const server = rng.unit() < 0.5 ? outside() : inside(rng.between(100, 200));
@@ -196,7 +197,7 @@ export const pushed = (scene: Scene): void => {
   line.close('client');
 };
 
-/** Bots wait in a chat for their herdsman, where nobody would look for one. */
+/** A bot waits for commands in an IRC channel on a non-standard port. */
 export const hiddenChat = (scene: Scene): void => {
   const { rng, outside, beganUs } = scene;
   const port = rng.pick([80, 443, 8_080, rng.between(1_024, 6_000)]);
@@ -215,7 +216,7 @@ export const chat = (scene: Scene, ends: Ends, name: string): void => {
   line.close('client');
 };
 
-/** A connection that nobody answers, three times. */
+/** An unanswered connection attempt: a SYN and two retransmissions. */
 export const tryInVain = (scene: Scene, { client: from, server: to, port, atUs }: Ends): void => {
   const ends = { from, to, fromPort: ephemeral(scene.rng), toPort: port, protocol: TCP };
   for (const afterS of [0, 1, 3]) {
@@ -224,7 +225,7 @@ export const tryInVain = (scene: Scene, { client: from, server: to, port, atUs }
   }
 };
 
-/** One host after the other is asked for a login, wherever on the Internet it is. */
+/** A worm tries the login ports of random Internet hosts, one host after another. */
 export const recruiting = (scene: Scene): void => {
   const { rng, outside, beganUs } = scene;
   const client = victimOf(scene);

@@ -1,4 +1,4 @@
-/** Ordinary life of a network: what a detector must leave alone, the busy and the odd parts of it above all. */
+/** Benign traffic that a detector must not report, especially the busy and unusual kinds. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import {
   collecting,
@@ -55,7 +55,7 @@ export const download: Habit = (scene, atUs) => {
   line.close('client');
 };
 
-/** Each file over a connection of its own, to a host of the same network. */
+/** A backup to an internal host, with a new connection for each file. */
 export const backup: Habit = (scene, atUs) => {
   const { rng, inside } = scene;
   const port = scene.rng.pick([22, 445, 873, 10_000]);
@@ -78,7 +78,7 @@ export const backup: Habit = (scene, atUs) => {
   }
 };
 
-/** A list's messages go to many servers, or many to one. */
+/** A burst of mail: a mailing list sends to many servers, or many servers deliver to ours. */
 export const mail: Habit = (scene, atUs) => {
   const { rng, inside, outside } = scene;
   const isOutgoing = rng.unit() < 0.5;
@@ -101,7 +101,7 @@ export const mail: Habit = (scene, atUs) => {
   }
 };
 
-/** Mailboxes that are looked at every few minutes, from several devices. */
+/** A client checks for new mail over IMAP, with up to five logins in a row. */
 export const mailbox: Habit = (scene, atUs) => {
   const { rng, inside } = scene;
   const client = anyOf(scene);
@@ -130,7 +130,7 @@ export const mistyped: Habit = (scene, atUs) => {
   }
 };
 
-/** Fifty machines fetch packages at the same minute. */
+/** Twenty-five machines fetch packages within 15 seconds. */
 export const update: Habit = (scene, atUs) => {
   const { rng, inside, outside } = scene;
   const mirror = outside();
@@ -146,7 +146,7 @@ export const update: Habit = (scene, atUs) => {
   }
 };
 
-/** Is everything there? A ping, a connection and a question to each of forty hosts; some are switched off. */
+/** A monitor checks forty hosts by ping, TCP and SNMP. Some of them are switched off. */
 export const monitoring: Habit = (scene, atUs) => {
   const { rng, inside, packets } = scene;
   const client = inside(8);
@@ -178,7 +178,7 @@ export const monitoring: Habit = (scene, atUs) => {
   }
 };
 
-/** A resolver asks half the world, and some servers are silent. */
+/** A recursive resolver queries many name servers, some of which do not answer. */
 export const resolve: Habit = (scene, atUs) => {
   const { rng, outside } = scene;
   for (let i = 0; i < rng.between(20, 80); i += 1) {
@@ -226,7 +226,7 @@ export const voice: Habit = (scene, atUs) => {
   }
 };
 
-/** A camera is told to send its pictures (RFC 7826), and does so unanswered. */
+/** A recorder starts a camera's one-way video stream by RTSP (RFC 7826). */
 export const camera: Habit = (scene, atUs) => {
   const { rng, inside, packets } = scene;
   const [recorder, from] = [inside(12), inside(13)];
@@ -242,7 +242,7 @@ export const camera: Habit = (scene, atUs) => {
   }
 };
 
-/** Where do my packets go? Three datagrams for each hop (Van Jacobson's traceroute). */
+/** Van Jacobson's traceroute, with three UDP probes per hop. */
 export const traceroute: Habit = (scene, atUs) => {
   const { outside, packets } = scene;
   const ends = { from: anyOf(scene), to: outside(), fromPort: ephemeral(scene.rng) };
@@ -253,7 +253,7 @@ export const traceroute: Habit = (scene, atUs) => {
   }
 };
 
-/** Deployments and fetches: one successful session after the other. */
+/** A series of successful SSH sessions, as in deployments and fetches. */
 export const shell: Habit = (scene, atUs) => {
   const { rng, inside } = scene;
   for (let i = 0; i < rng.between(4, 40); i += 1) {
@@ -291,7 +291,7 @@ export const shell: Habit = (scene, atUs) => {
   }
 };
 
-/** Once each so many seconds, by the clock of the office. */
+/** Each activity with its mean interval in seconds, which each office scales by its own pace. */
 export const HABITS: readonly (readonly [habit: Habit, everyS: number])[] = [
   ...([
     [browse, 8],

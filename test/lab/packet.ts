@@ -1,4 +1,4 @@
-/** Packets of the lab, and the capture file that holds them: bytes as a network card would see them. */
+/** The lab's packet type, and its encoding as Ethernet frames in a pcap file. */
 
 export type Address = Uint8Array;
 
@@ -14,17 +14,20 @@ export type LabPacket = {
   readonly sequence?: number;
   readonly acknowledgement?: number;
   readonly window?: number;
-  /** Bytes behind the header of the upper layer. */
+  /** The number of bytes after the transport header. */
   readonly payload?: number;
-  /** What the payload begins with; the rest is filled up. */
+  /** The start of the payload. The rest is zeros. */
   readonly text?: string | undefined;
   readonly icmpType?: number;
   readonly icmpCode?: number;
   readonly ttl?: number;
-  /** Of a later fragment: its offset in bytes. All of it is payload. */
+  /** The fragment offset in bytes. Fragments after the first have no transport header. */
   readonly fragmentAt?: number;
   readonly moreFragments?: boolean;
-  /** Tells it from packets that look alike, as its identification and checksum would. Without it both are 0, as floods have them. */
+  /**
+   * Written as the IP ID and the TCP or UDP checksum, to distinguish otherwise identical packets.
+   * The default is 0, as in floods.
+   */
   readonly serial?: number;
 };
 
@@ -33,13 +36,13 @@ export const UDP = 17;
 export const SCTP = 132;
 export const ICMP = 1;
 export const ICMP6 = 58;
-/** In the place of a protocol of IP: `from` asks for the hardware address of `to`, or tells `to` its own. */
+/** Values of `protocol` for ARP: `from` requests the MAC address of `to`, or gives its own. */
 export const ARP = { question: -1, answer: -2 } as const;
 const ARP_BYTES = 28;
 
 export const isArp = ({ protocol }: LabPacket): boolean => protocol < 0;
 
-/** Bytes of each frame that the file keeps: all headers, and the beginning of what is said; a longer text as a whole. */
+/** The snap length covers all headers and the start of the payload. `text` is never cut off. */
 const SNAP_BYTES = 160;
 const HEADERS_BYTES = 80;
 const FRAME_BYTES = 600;
@@ -51,7 +54,7 @@ const MAGIC = 0xa1b2c3d4;
 
 const isV4 = (address: Address): boolean => address[10] === 0xff && address[0] === 0;
 
-/** A text that tells an address and a port from all others. */
+/** A string key that is unique to an address and port. */
 export const endOf = (address: Address, port = 0): string => {
   const two = (at: number): number => (address[at]! << 8) | address[at + 1]!;
   return String.fromCharCode(
@@ -67,7 +70,7 @@ export const endOf = (address: Address, port = 0): string => {
   );
 };
 
-/** The same text for both directions between two ends. */
+/** A key that is the same for both directions of a connection. */
 export const connectionKey = (protocol: number, one: string, other: string): string =>
   one < other ? `${protocol}${one}${other}` : `${protocol}${other}${one}`;
 
@@ -109,7 +112,10 @@ const writeUpper = (view: DataView, at: number, packet: LabPacket): number => {
   return at + 20;
 };
 
-/** The last `size` bytes of an address. A view of so small an array would move it out of the heap, which takes longer than to copy it. */
+/**
+ * Writes the last `size` bytes of an address. A subarray of such a small array would make V8 move
+ * it off the heap, which is slower than this loop.
+ */
 const writeAddress = (view: DataView, at: number, address: Address, size: number): void => {
   for (let i = 0; i < size; i += 1) view.setUint8(at + i, address[address.length - size + i]!);
 };
@@ -155,7 +161,7 @@ const writeDatagram = (frame: DataView, packet: LabPacket, kept: number): void =
   writeText(frame, writeUpper(frame, upperAt, packet), kept, packet.text ?? '');
 };
 
-/** A capture of the link type Ethernet, with `snapBytes` of each frame. The packets are put into the order of their times. */
+/** Builds an Ethernet pcap file, sorted by time, with `snapBytes` as the snap length. */
 export const captureOf = (
   packets: readonly LabPacket[],
   snapBytes = SNAP_BYTES,
@@ -169,7 +175,7 @@ export const captureOf = (
     FILE_HEADER_BYTES,
   );
   const file = new Uint8Array(size);
-  // Of the last frame more is written than is kept.
+  // Frames are built in a scratch buffer, as more may be written than the file keeps.
   const room = new Uint8Array(snapBytes > FRAME_BYTES ? WHOLE_FRAME_BYTES : FRAME_BYTES);
   const frame = new DataView(room.buffer);
   const view = new DataView(file.buffer);

@@ -1,6 +1,6 @@
 /**
- * The lab's questions as the logs of a resolver that all hosts ask. This is a model of the lines that the programs write: those of
- * the programs themselves are in resolver-lines.test.ts.
+ * Simulates the log of a resolver that gets all of the lab's DNS queries. Lines from the real
+ * programs are in test/kit/traffic/resolver-lines.ts.
  */
 import { formatIp } from '#proto/ip.ts';
 import { TYPE } from './names.ts';
@@ -16,14 +16,14 @@ export type Lookup = {
   readonly isLost: boolean;
 };
 
-/** It stands in the network of its clients. */
+/** The resolver's address: host 53 in the client's subnet. */
 export const resolverOf = (client: string): string => client.replace(/\w+$/, '53');
 
 const TYPES = new Map<number, string>(
   Object.entries(TYPE).map(([name, number]) => [number, name.toUpperCase()]),
 );
 
-/** In the order of time. What a resolver asks the world itself is not in its log. */
+/** The clients' lookups, sorted by time. A resolver does not log its own upstream queries. */
 export const lookupsIn = (packets: readonly LabPacket[]): readonly Lookup[] => {
   const answers = packets.filter((packet) => questionIn(packet) !== undefined);
   const servers = new Set(answers.map(({ from }) => formatIp(from)));
@@ -43,7 +43,7 @@ export const lookupsIn = (packets: readonly LabPacket[]): readonly Lookup[] => {
     .filter(({ client }) => !servers.has(client));
 };
 
-/** `Dec  7 00:33:30`, in the zone of this machine. */
+/** Formats a time like `Dec  7 00:33:30`, in the local time zone. */
 export const syslogTime = (at: Date): string =>
   `${at.toDateString().slice(4, 8)}${String(at.getDate()).padStart(2)} ${at.toTimeString().slice(0, 8)}`;
 

@@ -1,4 +1,4 @@
-/** Routers that tell their flows otherwise than docs/sources.md asks for: what becomes of each record. */
+/** Routers whose flow export deviates from docs/sources.md. Each quirk transforms a record. */
 import { isPrivate } from '#proto/private-networks.ts';
 import type { Export } from './router.ts';
 import { NAT_ADDRESS } from './scene.ts';
@@ -9,7 +9,7 @@ const withFlags =
   (flags: number | undefined): Quirk =>
   (told) => [{ ...told, record: { ...told.record, forward: { ...told.record.forward, flags } } }];
 
-/** It is the NAT as well, and names each packet as it has come in: what goes to the own network by its public address. */
+/** A NAT router that meters on ingress, so inbound flows have its public address as target. */
 const translating: Quirk = (told) => {
   const [from, to] = [told.record.addresses.subarray(0, 16), told.record.addresses.subarray(16)];
   if (isPrivate(from) || !isPrivate(to)) return [told];
@@ -17,7 +17,7 @@ const translating: Quirk = (told) => {
   return [{ ...told, record: { ...told.record, addresses } }];
 };
 
-/** Its clock is a little ahead. */
+/** The same record from a second router, whose clock is slightly ahead. */
 const bySecond = (told: Export): Export => {
   const { firstUs, lastUs } = told.record;
   const record = { ...told.record, firstUs: firstUs + 600_000, lastUs: lastUs + 600_000 };
@@ -25,11 +25,11 @@ const bySecond = (told: Export): Export => {
 };
 
 export const ROUTER_QUIRKS = {
-  /** Where a packet comes in and where it leaves, each with a cache of its own. */
+  /** The router meters on both ingress and egress, with a separate cache for each. */
   twice: (told) => [told, { ...told, atUs: told.atUs + 700_000 }],
   /** Two routers on one path. */
   'two-routers': (told) => [told, bySecond(told)],
-  /** What leaves the own network takes another router than what comes in. */
+  /** Asymmetric routing: outbound and inbound traffic pass different routers. */
   'two-ways': (told) => [isPrivate(told.record.addresses.subarray(0, 16)) ? bySecond(told) : told],
   'no-flags': withFlags(undefined),
   'zero-flags': withFlags(0),

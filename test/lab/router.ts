@@ -1,32 +1,32 @@
-/** What a router tells of the lab's packets: each direction of a flow by itself, with its sums and flags, in whole milliseconds. */
+/** Simulates a router's flow export: one record per direction, with totals, flags and ms times. */
 import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { endOf, ipBytesOf, type LabPacket, TCP } from './packet.ts';
 
-/** When a flow leaves the cache of a router, in seconds after its last packet, or for `active` after its first one. */
+/** Flow cache timeouts, in seconds since a flow's last packet (for `active`, since its first). */
 export type Timeouts = {
   readonly active: number;
   readonly tcp: number;
   readonly fin: number;
   readonly rst: number;
   readonly other: number;
-  /** The cache is looked through so often. Without it, all the time. */
+  /** Seconds between checks for expired flows. If undefined, flows are exported as they expire. */
   readonly every?: number;
-  /** Both directions are one entry, and leave together. */
+  /** Both directions share one cache entry and expire together. */
   readonly isJoint?: boolean;
 };
 
-/** As docs/sources.md asks for. */
+/** The timeouts that docs/sources.md asks for. */
 const ASKED_FOR: Timeouts = { active: 60, tcp: 15, fin: 1, rst: 1, other: 15 };
 
-/** As routers have them that nobody has set. */
+/** Default timeouts of routers that have not been configured. */
 export const TIMEOUTS = {
-  /** A connection that has ended is told at once, and what has fallen silent after half a minute or a whole one. */
+  /** Closed connections are exported at once, and idle flows after 30 or 60 seconds. */
   'idle-30': { ...ASKED_FOR, active: 1_800, tcp: 30, other: 30 },
   'idle-60': { ...ASKED_FOR, active: 1_800, tcp: 60, other: 60 },
-  /** The defaults of fprobe, which does not care for flags. */
+  /** The defaults of fprobe, which ignores FIN and RST. */
   fprobe: { active: 300, tcp: 60, fin: 60, rst: 60, other: 60, every: 5 },
-  /** Those of softflowd and pmacct. */
+  /** The defaults of softflowd and pmacct. */
   softflowd: {
     active: 604_800,
     tcp: 3_600,
@@ -42,9 +42,9 @@ export const TIMEOUTS = {
 export type Export = {
   readonly atUs: number;
   readonly record: FlowRecord;
-  /** Of its first packet alone. */
+  /** The TCP flags of the flow's first packet. */
   readonly firstFlags: number;
-  /** Another router has told it. */
+  /** True if the second router exported the record. */
   readonly isOfSecond?: boolean;
 };
 
@@ -54,7 +54,7 @@ type Life = { readonly first: LabPacket; lastUs: number; flags: number };
 type Entry = Life & {
   packets: number;
   bytes: number;
-  /** Its own, or that of both directions. */
+  /** Shared with the reverse direction if `isJoint` is set. */
   readonly life: Life;
 };
 
@@ -100,7 +100,7 @@ const keyOf = (packet: LabPacket, isBack: boolean): string => {
   return `${isBack ? receiver + sender : sender + receiver}${protocol} ${icmpType}`;
 };
 
-/** In the order in which they are sent. `sampling`: these packets are one of so many. */
+/** Returns the records in export order. `packets` have already been sampled, 1 in `sampling`. */
 export const exportsOf = (
   packets: readonly LabPacket[],
   sampling: number,

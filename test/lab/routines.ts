@@ -1,6 +1,6 @@
 /**
- * What programs do by themselves, for days: they ask their makers for news, tell them how they are, set clocks, copy files
- * at night. It is as regular, as small or as large as what intruders do, and there is much more of it.
+ * Days of automatic background traffic: update checks, telemetry, NTP and nightly backups. It
+ * matches an intruder's traffic in regularity and size, and there is much more of it.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { nameLookups } from './names.ts';
@@ -11,7 +11,7 @@ import { ask, type Ends, type Talk, talk } from './talk.ts';
 export const HOUR_S = 3_600;
 const DAY_S = 24 * HOUR_S;
 
-/** A connection that says `up` bytes, hears `down`, and is closed. */
+/** A connection in which the client sends `up` bytes, receives `down` bytes, and closes. */
 export const exchange = (scene: Scene, ends: Ends, up: number, down: number): void => {
   const line = talk(scene, ends);
   line.open();
@@ -20,11 +20,11 @@ export const exchange = (scene: Scene, ends: Ends, up: number, down: number): vo
   line.close('client');
 };
 
-/** As captures show it where the network card cuts the segments. */
+/** The segment size in captures from a host with segmentation offload. */
 const LARGE_BYTES = 60_000;
 const ACKNOWLEDGED_EVERY = 8;
 
-/** Megabytes one way, in few packets. Without acknowledgements, a sensor would take them for half of a conversation. */
+/** Uploads in a few large packets. Without the ACKs, a sensor would assume one-way capture. */
 const pour = (scene: Scene, line: Talk, ends: Ends, megabytes: number, lastsS: number) => {
   const { client: from, server: to, port: toPort, clientPort: fromPort = 0 } = ends;
   const count = Math.ceil((megabytes * 1e6) / LARGE_BYTES);
@@ -51,7 +51,7 @@ export const upload = (scene: Scene, ends: Ends, megabytes: number, lastsS: numb
   line.close('client');
 };
 
-/** Servers of one company stand in one network. */
+/** The servers of one company, all in the same /16. */
 const cloud = ({ outside, rng }: Scene, count: number): readonly [Address, ...Address[]] => {
   const first = outside();
   const others = Array.from({ length: count - 1 }, () => {
@@ -69,7 +69,7 @@ const HOSTS: Hosts = Array.from({ length: 30 }, (_, i) => 20 + i);
 const some = ({ rng }: Scene, count: number): Hosts =>
   Array.from({ length: count }, () => rng.pick(HOSTS as [number, ...number[]]));
 
-/** Calls `servers` once each `everyS`, give or take, from `fromS` to `toS` after the beginning. */
+/** Contacts `servers` periodically, from `fromS` to `toS` seconds into the scene. */
 const report = (
   scene: Scene,
   host: number,
@@ -93,7 +93,7 @@ const report = (
   }
 };
 
-/** Some products are on every machine, some on a few, some on one: a printer, a lift, a coffee machine. */
+/** Products that call their vendors: on every host, on a few, or on one, such as a printer. */
 const products = (scene: Scene, lastsS: number): void => {
   const { rng } = scene;
   for (const count of [30, 12, 6, 3, 2, 1, 1, 1]) {
@@ -102,7 +102,7 @@ const products = (scene: Scene, lastsS: number): void => {
       report(scene, host, servers, [0, lastsS]);
     }
   }
-  // One day somebody installs another one, whose maker rents servers like all do now.
+  // Another product is installed later. As is usual, its vendor has several cloud servers.
   const servers = cloud(scene, rng.between(4, 12));
   report(scene, some(scene, 1)[0]!, servers, [lastsS * rng.unit(), lastsS]);
 };
@@ -121,7 +121,7 @@ const clocks = (scene: Scene, lastsS: number): void => {
   }
 };
 
-/** Our own pages, seen from here, and those of suppliers: once a minute each. */
+/** An uptime monitor fetches our own and our suppliers' external sites, each once a minute. */
 const pageMonitor = (scene: Scene, lastsS: number): void => {
   const { rng, inside, outside, beganUs } = scene;
   for (let site = 0; site < rng.between(5, 9); site += 1) {
@@ -133,7 +133,7 @@ const pageMonitor = (scene: Scene, lastsS: number): void => {
   }
 };
 
-/** Every night one server copies itself to a provider, and the others to a machine in the next room. */
+/** Nightly backups: one server uploads to a provider, and other hosts to an internal server. */
 const nightly = (scene: Scene, lastsS: number): void => {
   const { rng, inside, beganUs } = scene;
   const [provider] = cloud(scene, 1);
@@ -149,7 +149,7 @@ const nightly = (scene: Scene, lastsS: number): void => {
   }
 };
 
-/** Pictures and large documents go to services that others use, too. */
+/** Hosts upload pictures and large documents to services that other hosts use too. */
 const sharing = (scene: Scene, lastsS: number): void => {
   const { rng, inside, beganUs } = scene;
   const services = [cloud(scene, 6), cloud(scene, 3)] as const;
@@ -162,7 +162,7 @@ const sharing = (scene: Scene, lastsS: number): void => {
   }
 };
 
-/** Somebody looks after thirty machines, now all of them in a row, now one for an hour. */
+/** An administrator occasionally logs in to one, three or all thirty machines in a row. */
 const administration = (scene: Scene, lastsS: number): void => {
   const { rng, inside, beganUs } = scene;
   for (let atS = 2 * HOUR_S * rng.unit(); atS < lastsS; atS += spread(rng, HOUR_S, DAY_S)) {
@@ -175,7 +175,7 @@ const administration = (scene: Scene, lastsS: number): void => {
   }
 };
 
-/** Pages that people open between nine and five, few packets each. */
+/** Web browsing during the first nine hours of every 24, with few packets per page. */
 export const reading = (scene: Scene, hosts: Hosts, lastsS: number, everyS: number): void => {
   const { rng, inside, outside, beganUs } = scene;
   const known = Array.from({ length: 60 }, outside) as [Address, ...Address[]];
@@ -197,7 +197,7 @@ export const reading = (scene: Scene, hosts: Hosts, lastsS: number, everyS: numb
   }
 };
 
-/** All of it for so many hours. */
+/** Generates all routines for `hours` hours. */
 export const routines =
   (hours: number) =>
   (scene: Scene): void => {

@@ -1,6 +1,7 @@
 /**
- * Port scans: every technique that the manual of nmap describes, and flags that no tool sends. What a closed port, an open
- * one and a filtered one answer is RFC 9293's and the firewalls' doing, not the scanner's.
+ * Port scans: every technique in the nmap manual, and flag combinations that no tool sends. The
+ * replies of open, closed and filtered ports follow from RFC 9293 and the firewall, not from the
+ * scanner.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Address, ICMP, ICMP6, type LabPacket, SCTP, TCP, UDP } from './packet.ts';
@@ -13,7 +14,7 @@ export type Probe = 'syn' | 'connect' | 'fin' | 'null' | 'xmas' | 'ack' | 'maimo
 type Fate = 'open' | 'closed' | 'filtered';
 
 const FLAGS = { syn, fin, null: 0, xmas: fin | psh | urg, ack, maimon: fin | ack } as const;
-/** A bare RST asks nothing, and SYN-ACK is somebody's answer. */
+/** Unusual probe flags. A bare RST gets no reply and SYN-ACK is a reply, so both are left out. */
 const ODD = [
   syn | fin,
   syn | urg,
@@ -50,7 +51,7 @@ const probeTcp = (scene: Scene, { host, port, fate }: Target, way: Way, atUs: nu
   packets.push({
     ...{ ...back, timeUs, flags: answer, sequence: own, acknowledgement: sequence + 1 },
   });
-  // The scanner's own kernel knows nothing of the connection.
+  // The scanner's kernel does not know the connection, so it resets it.
   if ((answer & syn) !== 0) {
     packets.push({ ...there, timeUs: timeUs + 150, flags: rst, sequence: sequence + 1 });
   }
@@ -81,7 +82,7 @@ const probeUdp = (scene: Scene, target: Target, way: Way, atUs: number): void =>
   packets.push(unreachable);
 };
 
-/** What a scan asks, in its order. */
+/** The hosts and ports to probe, in order. */
 const targetsOf = (scene: Scene, kind: 'vertical' | 'horizontal', count: number): Target[] => {
   const { rng, inside } = scene;
   const openShare = spread(rng, 0.005, kind === 'vertical' ? 0.05 : 0.25);
@@ -142,7 +143,7 @@ export const scan =
   };
 
 const [IPV4, IPV6] = [4, 41];
-/** Those that carry ports or words of their own, or another packet that would count instead. */
+/** IP protocols to skip: they need a header of their own, or would be parsed as a tunnel. */
 const SPOKEN: ReadonlySet<number> = new Set([
   ICMP,
   TCP,
@@ -158,7 +159,7 @@ const SPOKEN: ReadonlySet<number> = new Set([
   60,
 ]);
 
-/** Which protocols does a host speak, or at which ports does it take associations of SCTP? Hardly any, and it says so or not. */
+/** An IP protocol scan or an SCTP port scan. The host returns ICMP errors or stays silent. */
 export const protocolScan = (scene: Scene): void => {
   const { rng, inside, outside, beganUs, packets, isV6 } = scene;
   const ends = { from: outside(), to: inside(rng.between(2, 250)) };
@@ -176,13 +177,13 @@ export const protocolScan = (scene: Scene): void => {
   }
 };
 
-/** What programs ask a web server for to learn what it is, or what somebody forgot there; drawn from word lists otherwise. */
+/** Methods that scanners use to fingerprint a web server or to find forgotten files. */
 const METHODS = ['GET', 'GET', 'GET', 'HEAD', 'POST', 'OPTIONS', 'PROPFIND'] as const;
 const REFUSALS = ['404 Not Found', '404 Not Found', '403 Forbidden', '405 Not Allowed'] as const;
 
 /**
- * Service detection and word lists: completed connections to one port or two, over which a web server is asked for what it may
- * have. nmap's scripts ask two dozen questions, others thousands.
+ * Service detection and path enumeration on a web server, over complete connections to one or two
+ * ports. nmap's scripts send two dozen requests, and word list tools thousands.
  */
 export const webScan = (scene: Scene): void => {
   const { rng, inside, outside, beganUs } = scene;

@@ -17,7 +17,7 @@ test('every scenario makes a capture in which each packet can be read and nothin
     expect([counts.packets, counts.malformed], scenario.name).toEqual([packets.length, 0]);
     expect(counts.notIp, scenario.name).toBeLessThanOrEqual(packets.filter(isArp).length);
     let lastUs = 0;
-    // Once for all: there are a million packets.
+    // Count and assert once, because an assertion for each of a million packets is too slow.
     let backwards = 0;
     for (const { bytes, count } of batch === undefined ? batches : [...batches, batch]) {
       const view = recordsOf(bytes);

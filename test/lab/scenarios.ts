@@ -1,4 +1,4 @@
-/** All that the lab can make: a name, the class that it is evidence of, and how. */
+/** The lab's scenarios. Each has a name, a class label and a function that generates packets. */
 import { random } from '#actors/telemetry/synthetic/random.ts';
 import { type Allowed, hourlyScans, ROUNDS, scannerAllowed } from './allowed-scanner.ts';
 import { carpetBombing } from './carpet-bombing.ts';
@@ -40,27 +40,30 @@ import {
 
 export type Scenario = {
   readonly name: string;
-  /** As in the names of files: `<class>__lab-<name>__<seed>.pcap`. */
+  /** The class label, as used in file names: `<class>__lab-<name>__<split>-<variant>.pcap`. */
   readonly class: string;
   /** Another class that the attack belongs to. An incident of that class is not false, but does not count as finding the attack. */
   readonly alsoClass?: string;
   readonly views: Views;
-  /** What went on before the attack, and goes on beside it. */
+  /** Generates the background traffic before and during the attack. */
   readonly past?: (scene: Scene) => void;
   readonly make: (scene: Scene) => void;
-  /** What the sensor hears of the scene, where its mirror port is faulty. */
+  /** Overrides which packets the sensor captures, for example to simulate a faulty mirror port. */
   readonly heard?: (scene: Scene) => readonly LabPacket[];
   /** `heard` keeps only one direction. */
   readonly oneWay?: boolean;
-  /** The sensor gets no packets, but the flows that a router tells of them, the logs that a model of Zeek or Suricata writes, or that of Suricata itself. */
+  /**
+   * Gives the sensor records instead of packets: a router's flow export, simulated Zeek or Suricata
+   * (`eve`) logs, or the log of the real Suricata.
+   */
   readonly toldBy?: 'router' | 'zeek' | 'eve' | 'suricata' | undefined;
-  /** That router looks at one packet of so many. */
+  /** The router samples 1 in `sampling` packets. */
   readonly sampling?: number;
   readonly quirk?: RouterQuirk | undefined;
   readonly timeouts?: Timeouts | undefined;
   /** The right incident names the source and no target: there are many, or the target is a bystander. */
   readonly ofSource?: boolean;
-  /** Whom a person allows meanwhile. It draws nothing from the seed. */
+  /** The address that an operator allows during the scenario. It must not draw random numbers. */
   readonly allowed?: (scene: Scene) => Allowed;
 };
 
@@ -176,12 +179,12 @@ const exploits: readonly Scenario[] = [
   { name: 'reverse-shell', class: 'c2', views: BOTH_WAYS, make: obeying, ofSource: true },
 ];
 
-/** A hundred times in an hour, people and programs write what attacks have in them. */
+/** A hundred benign web sessions in an hour, all with attack-like strings. */
 const writing = (scene: Scene): void => {
   for (let i = 0; i < 100; i += 1) wordy(scene, scene.beganUs + scene.rng.between(0, 3_600) * 1e6);
 };
 
-/** An office for some time: everybody's habits at random times. */
+/** Office traffic for `lastsS` seconds, with each activity at random times. */
 const office =
   (lastsS: number, habits = HABITS) =>
   (scene: Scene): void => {
@@ -203,7 +206,7 @@ const ordinary: readonly Scenario[] = [
   { name: 'rush-hour', class: 'benign', views: OFFICE, make: rushHour },
   { name: 'attack-words', class: 'benign', views: OFFICE, make: writing },
   { name: 'working-week', class: 'benign', views: OFFICE, make: routines(100) },
-  // It is meant to be, and a scan all the same: a report of it is no false alarm.
+  // An authorised scan is still a scan, so reporting it is not a false alarm.
   {
     ...{ name: 'allowed-scanner', class: 'allowed_scan', views: OFFICE },
     ...{ past: routines(ROUNDS), make: hourlyScans, allowed: scannerAllowed },
@@ -228,7 +231,7 @@ export const scenarioNamed = (name: string): Scenario => {
   return scenario;
 };
 
-/** Other people's traffic beside the attack, so that nothing is found by being alone. */
+/** Adds benign traffic, so that an attack is not detected just by being the only traffic. */
 const company = (scene: Scene): void => {
   const { beganUs } = scene;
   for (let i = 0; i < 4; i += 1) browse(scene, beganUs + i * 1_300_000);
@@ -237,8 +240,8 @@ const company = (scene: Scene): void => {
 };
 
 /**
- * Whoever tunes a rule looks at development seeds alone; what is claimed is measured with test seeds. Both draw from the same
- * ranges.
+ * Rules are tuned on development seeds only, and published figures are measured on test seeds. Both
+ * draw from the same ranges.
  */
 export const SPLITS = { development: 0x0d, test: 0x7e } as const;
 export type Split = keyof typeof SPLITS;

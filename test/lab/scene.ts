@@ -1,4 +1,4 @@
-/** Where the lab's traffic takes place: a network, the Internet around it, and somebody who records. */
+/** The setting of a scenario: an internal network, the Internet, and a capture point. */
 import { type Random, random } from '#actors/telemetry/synthetic/random.ts';
 import { parseIp } from '#proto/ip.ts';
 import type { Address, LabPacket } from './packet.ts';
@@ -7,16 +7,16 @@ export type Scene = {
   readonly rng: Random;
   readonly packets: LabPacket[];
   readonly beganUs: number;
-  /** The recorder stands where only what comes in passes: answers take another way. */
+  /** Only inbound packets are captured, because replies take another route. */
   readonly oneWay: boolean;
   readonly isV6: boolean;
   /** Host `n` of the network, 1..250. */
   readonly inside: (n: number) => Address;
-  /** Anybody on the Internet. */
+  /** Returns a random Internet address. */
   readonly outside: () => Address;
 };
 
-/** Does something once at `atUs`. */
+/** An activity: adds the packets of one occurrence that starts at `atUs`. */
 export type Habit = (scene: Scene, atUs: number) => void;
 
 export const address = (text: string): Address => {
@@ -27,13 +27,13 @@ export const address = (text: string): Address => {
 
 /** 2026-01-05, a Monday. */
 const BEGAN_US = 1_767_600_000e6;
-/** First bytes of addresses that are somebody's. */
+/** First octets of allocated public IPv4 ranges. */
 const PUBLIC = [23, 45, 62, 81, 93, 104, 131, 146, 159, 178, 185, 195, 203, 212] as const;
 
 export type Views = {
-  /** It may be recorded where only one direction passes. */
+  /** Variants of the scenario may be captured in one direction only. */
   readonly oneWay: boolean;
-  /** It may run over IPv6. */
+  /** Variants of the scenario may use IPv6. */
   readonly v6: boolean;
 };
 
@@ -53,16 +53,16 @@ export const newScene = (seed: number, views: Views): Scene => {
   return { rng, packets: [], beganUs, oneWay, isV6, inside, outside };
 };
 
-/** What the Internet sees of the own network, where a NAT stands before it. */
+/** The public address of the internal network when it is behind a NAT. */
 export const NAT_ADDRESS = address('81.2.69.160');
 
-/** Whether an address is of the scene's own network. */
+/** Returns a test for whether an address is in the scene's internal network. */
 export const insideOf = ({ inside }: Scene): ((address: Address) => boolean) => {
   const network = inside(1).subarray(0, 15);
   return (address) => network.every((byte, i) => byte === address[i]);
 };
 
-/** What the recorder saw. */
+/** The packets that pass the capture point. */
 export const recorded = (scene: Scene): readonly LabPacket[] => {
   if (!scene.oneWay) return scene.packets;
   const isInside = insideOf(scene);

@@ -1,6 +1,6 @@
 /**
- * Services in their busiest minute. Whatever counts questions, connections or requests sees here what floods look like, and
- * must not take them for one: a limit would cut off everybody.
+ * Services at peak load. Their rates of queries, connections and requests look like floods, but
+ * must not be reported: a rate limit would cut off every user.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
@@ -12,7 +12,7 @@ const LASTS_S = 5;
 
 type Client = (atUs: number, k: number) => void;
 
-/** `perSecond` clients, one after the other. */
+/** Calls `serve` for `perSecond` evenly spaced clients a second. */
 const crowd = ({ beganUs }: Scene, perSecond: number, serve: Client): void => {
   for (let k = 0; k < LASTS_S * perSecond; k += 1) {
     serve(beganUs + 1e6 + Math.round((k / perSecond) * 1e6), k);
@@ -22,7 +22,7 @@ const crowd = ({ beganUs }: Scene, perSecond: number, serve: Client): void => {
 const hosts = (count: number, one: (k: number) => Address): readonly Address[] =>
   Array.from({ length: count }, (_, k) => one(k));
 
-/** DNS, RADIUS or NTP: a question, an answer, and never again from the same port. */
+/** DNS, RADIUS or NTP: each request comes from a new source port and gets one response. */
 const questions = (scene: Scene): void => {
   const { rng, inside, outside } = scene;
   const clients = hosts(rng.pick([1, 20, 300]), outside);
@@ -44,7 +44,7 @@ const visitors = (scene: Scene): void => {
   });
 };
 
-/** The name server goes away, and those whom it has served ask again and again. */
+/** The name server fails, and its clients keep retrying. */
 const lostNameServer = (scene: Scene): void => {
   const { rng, inside } = scene;
   const clients = hosts(120, (k) => inside(60 + k));
@@ -57,7 +57,7 @@ const lostNameServer = (scene: Scene): void => {
   );
 };
 
-/** What a proxy passes on to the server behind it. */
+/** A reverse proxy forwards requests to its backend. */
 const passedOn = (scene: Scene): void => {
   const { rng } = scene;
   const [client, server] = [parseIp('10.77.0.3')!, parseIp('10.77.0.4')!];
@@ -73,7 +73,7 @@ const passedOn = (scene: Scene): void => {
 
 const PAGE = ['/?utm_source=letter', '/style.css', '/logo.png'] as const;
 
-/** What a proxy passes on when a letter to all customers has a link to the home page. */
+/** A reverse proxy's requests after a newsletter has sent all customers to the home page. */
 export const busyProxy = (scene: Scene, atUs: number): void => {
   const [client, server] = [parseIp('10.77.0.3')!, parseIp('10.77.0.4')!];
   for (let k = 0; k < 2_600; k += 1) {
@@ -86,7 +86,7 @@ export const busyProxy = (scene: Scene, atUs: number): void => {
   }
 };
 
-/** Visitors who type a name are sent on to the same site over TLS: each asks for the home page, and never again. */
+/** Each visitor requests the home page once over HTTP, and is redirected to HTTPS. */
 export const redirection = (scene: Scene, atUs: number): void => {
   const server = scene.inside(3);
   for (let k = 0; k < 1_500; k += 1) {
@@ -98,7 +98,7 @@ export const redirection = (scene: Scene, atUs: number): void => {
   }
 };
 
-/** The way to the Internet is cut, and every page and program tries all its servers. */
+/** The Internet uplink is down, and every page and program tries all its servers. */
 export const cutOff = (scene: Scene): void => {
   const { rng, outside, beganUs, packets } = scene;
   for (let k = 0; k < 25 * 40; k += 1) {
@@ -111,7 +111,7 @@ export const cutOff = (scene: Scene): void => {
   }
 };
 
-/** Programs that log in for every question: to a database, to a directory, or to hand over one mail. All of it over TLS. */
+/** A program opens a new TLS session for each database query, LDAP lookup or mail. */
 export const programs = (scene: Scene): void => {
   const { rng, inside, outside, beganUs } = scene;
   const [port, hello] = rng.pick([
@@ -138,7 +138,7 @@ export const programs = (scene: Scene): void => {
   }
 };
 
-/** Somebody's automation logs in by key, and runs one short command each time. */
+/** A script repeatedly logs in with an SSH key, and runs one short command each time. */
 export const automation = (scene: Scene): void => {
   const { rng, inside, beganUs } = scene;
   const ends = { client: inside(11), server: inside(rng.between(20, 90)), port: 22 };
@@ -181,5 +181,5 @@ const SERVICES = [
   ...([programs, automation] as const),
 ] as const;
 
-/** One of them, drawn from the seed. */
+/** Runs one of SERVICES, chosen by the seed. */
 export const rushHour = (scene: Scene): void => scene.rng.pick(SERVICES)(scene);

@@ -1,6 +1,6 @@
 /**
- * What Suricata with its default settings writes of the lab's packets into eve.json: a flow when its timeout has passed, and each
- * answer of a name server or web server at once. This is a model, for machines without Suricata; a test compares the two.
+ * Simulates the eve.json that Suricata writes by default: flow events on timeout, and DNS and HTTP
+ * events at each response. It is for machines without Suricata; a test compares the two.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { formatIp, isV4 } from '#proto/ip.ts';
@@ -37,7 +37,7 @@ type Flow = {
   readonly toClient: Side;
   lastUs: number;
   state: 'new' | 'established' | 'closed';
-  /** It follows TCP only from a SYN on (`stream.midstream: false`), and knows no flags without that. */
+  /** Suricata tracks TCP, and logs its flags, only after a SYN (`stream.midstream: false`). */
   isFollowed: boolean;
   isShell: boolean;
 };
@@ -139,8 +139,8 @@ const keyOf = ({ from, to, fromPort, toPort, protocol }: LabPacket): string =>
   connectionKey(protocol, endOf(from, fromPort), endOf(to, toPort));
 
 /**
- * An error of ICMP over IPv4 counts as a packet of the flow that it is about. Those of the lab do not say which: it is the newest one
- * of datagrams between their hosts.
+ * An ICMPv4 error counts as a packet of the flow that caused it. The lab's errors do not quote that
+ * flow, so they are assigned to the newest UDP flow between the two hosts.
  */
 export const eveLogOf = (packets: readonly LabPacket[]): { readonly [file: string]: string } => {
   const open = new Map<string, Flow>();

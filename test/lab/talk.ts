@@ -1,4 +1,4 @@
-/** TCP connections and datagrams between two hosts, with the numbers and pauses that real ones have. */
+/** Generates TCP connections and UDP exchanges with realistic sequence numbers and timing. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Address, TCP, UDP } from './packet.ts';
 import { ephemeral, type Scene } from './scene.ts';
@@ -13,7 +13,7 @@ export type Ends = {
   readonly clientPort?: number;
   readonly atUs: number;
   readonly tripUs?: number;
-  /** More than usual where a network card merges segments. */
+  /** The maximum segment payload. Raise it to simulate a network card that merges segments. */
   readonly segmentBytes?: number;
 };
 
@@ -92,7 +92,7 @@ export const talk = (scene: Scene, ends: Ends): Talk => {
   };
 };
 
-/** A question over UDP, and its answer unless `answer` is 0. */
+/** Adds a UDP request of `question` bytes, and a response of `answer` bytes unless that is 0. */
 export const ask = (scene: Scene, ends: Ends, question: number, answer: number): void => {
   const { rng, packets } = scene;
   const { client, server, port, clientPort = ephemeral(rng), atUs, tripUs = 12_000 } = ends;

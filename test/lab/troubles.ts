@@ -1,4 +1,4 @@
-/** What goes wrong in an ordinary network, and what is odd and meant to be. Much of it looks like an attack when counted. */
+/** Failures and harmless oddities of a normal network. Many have the statistics of an attack. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Address, ICMP, TCP, UDP } from './packet.ts';
 import { ephemeral, type Habit, type Scene, spread } from './scene.ts';
@@ -6,7 +6,7 @@ import { talk } from './talk.ts';
 
 const anyOf = (scene: Scene): Address => scene.inside(scene.rng.between(20, 90));
 
-/** A page that was moved without its pictures, and a program that has asked for the same file ever since it went. */
+/** Benign 404s: a page was moved without its pictures, or a program polls a deleted file. */
 export const missing: Habit = (scene, atUs) => {
   const { rng, inside, outside } = scene;
   const ends = { client: anyOf(scene), port: 80, atUs };
@@ -24,7 +24,7 @@ export const missing: Habit = (scene, atUs) => {
   line.close('client');
 };
 
-/** Is the Internet there? Public name servers return no more than 64 bytes of a large ping. */
+/** A connectivity check. Public name servers echo no more than 64 bytes of a large ping. */
 export const ping: Habit = (scene, atUs) => {
   const { rng, outside, packets, isV6 } = scene;
   const [from, to, payload] = [anyOf(scene), outside(), rng.pick([32, 56, 1_400])];
@@ -36,7 +36,7 @@ export const ping: Habit = (scene, atUs) => {
   }
 };
 
-/** Routers and programs tell a collector what they do, and never hear from it. */
+/** A router sends logs or metrics over UDP to a collector, which never replies. */
 export const reports: Habit = (scene, atUs) => {
   const { rng, inside, packets } = scene;
   const toPort = rng.pick([514, 2055, 6343, 8125]);
@@ -48,7 +48,7 @@ export const reports: Habit = (scene, atUs) => {
   }
 };
 
-/** A switch fails, and whoever looks after thirty hosts goes on asking all of them. */
+/** A switch fails, and a monitor keeps probing the thirty hosts behind it. */
 export const outage: Habit = (scene, atUs) => {
   const { rng, inside, packets } = scene;
   const client = inside(8);
@@ -73,7 +73,7 @@ export const outage: Habit = (scene, atUs) => {
   }
 };
 
-/** A database is started anew, and the programs that need it try again until it is there. */
+/** A database restarts, and its clients keep trying to reconnect. */
 export const restart: Habit = (scene, atUs) => {
   const { rng, inside, packets } = scene;
   const server = inside(10);

@@ -34,7 +34,7 @@ const contentOf = (packet: LabPacket): Content | undefined => {
     : { protocol: ICMP6, icmpType: 1, icmpCode: 4, payload: QUOTED_BYTES };
 };
 
-/** The answer of its receiver, if it has one. */
+/** Returns the receiver's reply to `packet`, if it sends one. */
 export const answersTo = (packet: LabPacket): LabPacket[] => {
   const content = contentOf(packet);
   const { timeUs, from, to } = packet;

@@ -27,7 +27,7 @@ export const httpFlood = (scene: Scene): void => {
   const bytes = rng.between(70, 900);
   for (const client of clients) {
     const count = Math.round((perSecond * LASTS_US) / 1e6);
-    // As many connections side by side as the rate takes, each asking once every 40 ms.
+    // Enough parallel connections to reach the rate, each with one request every 40 ms.
     const lanes = Math.max(1, Math.round(perSecond / 25));
     const lines = Array.from({ length: lanes }, (_, lane) => ({
       line: undefined as Talk | undefined,
@@ -50,7 +50,7 @@ export const httpFlood = (scene: Scene): void => {
   }
 };
 
-/** The same before an attack and during it. */
+/** Derived from the start time, so that the visitors and the attack use the same server. */
 const siteOf = ({ inside, beganUs }: Scene): Site => {
   const lot = Math.floor(beganUs / 1e6);
   return { server: inside(2 + (lot % 200)), port: [80, 443, 8080][lot % 3]! };
@@ -60,7 +60,8 @@ export const fewVisitors = (scene: Scene): void =>
   visitors(scene, siteOf(scene), 3, scene.beganUs - 90e6, scene.beganUs + LASTS_US);
 
 /**
- * 5 to 200 clients share 150 to 600 requests a second for one URL or made-up ones, on connections that they keep or do not.
+ * 5 to 200 clients share 150 to 600 requests a second for one URL or random ones, with or without
+ * keep-alive.
  */
 export const httpBotnet = (scene: Scene): void => {
   const { rng, outside, beganUs } = scene;
@@ -88,8 +89,8 @@ export const httpBotnet = (scene: Scene): void => {
 };
 
 /**
- * One page again and again, with something made up so that no cache has it: by one host of the same net, or by many that each
- * ask no more than a few times a second.
+ * Floods the home page, with a random query to bypass caches. The source is one internal host, or
+ * many external ones that each send only a few requests a second.
  */
 export const homePages = (scene: Scene): void => {
   const { rng, inside, outside, beganUs } = scene;
@@ -107,7 +108,7 @@ export const homePages = (scene: Scene): void => {
   }
 };
 
-/** Connections that are completed and then left alone, until the server has no place for others. */
+/** Connections complete the handshake and then stay idle, until the server can accept no more. */
 export const silentConnections = (scene: Scene): void => {
   const { rng, inside, outside, beganUs } = scene;
   const [server, port] = [inside(rng.between(2, 250)), rng.pick([22, 80, 443, 5060])];
@@ -139,7 +140,7 @@ const slowBody: Slow = ({ rng }, line, pauseUs) => {
   }
 };
 
-/** 50 to 400 connections of one client that keep a server waiting for a minute. */
+/** One client holds 50 to 400 connections open, each for about 20 to 110 seconds. */
 const slow =
   (way: Slow) =>
   (scene: Scene): void => {

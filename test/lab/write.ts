@@ -14,7 +14,7 @@ const FOLDER = 'data/lab';
 const VARIANTS_MAX = 1_000;
 const USAGE =
   'usage: npm run lab -- [folder] [--programs] [--split development|test] [--variants 3] [--only part of a name]';
-/** Programs mostly wait for each other. */
+/** Trials run concurrently, because their programs spend most of the time waiting. */
 const AT_ONCE = 4;
 
 type Order = {
@@ -50,11 +50,11 @@ const write = ({ folder, split, variants, only }: Order): void => {
   console.log(`${files} captures in ${folder}, ${Math.ceil(bytes / 1e6)} MB`);
 };
 
-/** A scenario that fails is named, and the others go on. */
+/** Records the trials. A failure is reported and does not stop the others. */
 const act = async ({ folder, split, variants, only }: Order): Promise<void> => {
   const trials = chosen(TRIALS, only);
   if (!isRoot) throw new Error('--programs makes network namespaces, which takes root');
-  // An end by a signal would leave the networks behind.
+  // Dying from a signal would skip the exit handler that removes the namespaces.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
   const runs = trials.flatMap((trial) => {
     const missing = missingFor(trial);

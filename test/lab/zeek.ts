@@ -1,6 +1,6 @@
 /**
- * What Zeek with its default timeouts writes of the lab's packets, as its manual describes it: conn.log when a connection is over
- * for it, and dns.log and http.log with each answer. This is a model; Zeek itself is no package of Debian's.
+ * Simulates Zeek's logs with default timeouts, following its manual: conn.log when a connection
+ * ends or expires, dns.log and http.log at each response. Debian does not package Zeek itself.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { formatIp } from '#proto/ip.ts';
@@ -65,7 +65,7 @@ const expiryOf = ({ protocol, orig, resp, firstUs, lastUs }: Connection): number
   return isOneSided && (flags & syn) !== 0 ? firstUs + ENDED_US : lastUs + SILENT_TCP_US;
 };
 
-/** Of ICMP the type stands for the port of its sender; an echo goes back to the type that asked for it. */
+/** For ICMP, the type and code serve as ports. An echo reply gets its request's ports, reversed. */
 const portsOf = (packet: LabPacket): readonly [number, number] => {
   const { protocol, fromPort = 0, toPort = 0, icmpType = 8, icmpCode = 0 } = packet;
   if (protocol !== ICMP && protocol !== ICMP6) return [fromPort, toPort];
@@ -135,7 +135,7 @@ const lineOf = (connection: Connection): object => {
 
 const DNS_HEADER_BYTES = 12;
 
-/** What a name server answers to, and how, in the words of dns.log. */
+/** Parses a DNS response into the fields of dns.log. Returns undefined for other packets. */
 export const questionIn = ({ protocol, fromPort, text = '' }: LabPacket) => {
   if (protocol !== UDP || fromPort !== 53 || text.length <= DNS_HEADER_BYTES) return undefined;
   const labels: string[] = [];
@@ -174,7 +174,7 @@ export const jsonLines = (lines: readonly object[]): string =>
 const cellOf = (value: unknown): string =>
   typeof value === 'boolean' ? 'FT'[Number(value)]! : String(value ?? '-');
 
-/** Lines with the same fields as the log `log` has them in columns. */
+/** Formats records that all have the same fields as the tab-separated Zeek log `log`. */
 export const zeekColumns = (log: string, lines: readonly object[]): string =>
   ['#separator \\x09', `#path\t${log}`, `#fields\t${Object.keys(lines[0] ?? {}).join('\t')}`]
     .concat(
@@ -183,7 +183,7 @@ export const zeekColumns = (log: string, lines: readonly object[]): string =>
     )
     .join('\n');
 
-/** The logs by their names. Datagrams are put together before Zeek looks at them, so later fragments are left out. */
+/** Returns the logs by file name. Zeek reassembles datagrams, so later fragments are skipped. */
 export const zeekLogsOf = (packets: readonly LabPacket[]): { readonly [file: string]: string } => {
   const open = new Map<string, Connection>();
   const connections: Connection[] = [];

@@ -4,7 +4,7 @@ import { http, https, type Service, serve, USER, write } from './services.ts';
 import { SERVER, type Site } from './site.ts';
 import { madeUp, type Trial } from './trial.ts';
 
-/** `line`: its words, with `%h` for the server and `%w` for a file of so many made-up words. */
+/** `line` is the command: `%h` is the server, `%w` a file of up to `wordsMax` random words. */
 const tool = (
   name: string,
   of: string,

@@ -3,7 +3,7 @@ import { DOMAIN, dnsmasq, http, https, openssh, type Service, serve, write } fro
 import { ABSENT, PRESENT, SERVER, type Site } from './site.ts';
 import { madeUp, type Trial } from './trial.ts';
 
-/** It looks up no names, and takes every host for present. */
+/** Options for every scan: no DNS lookups, raw IP packets, one retry and a short timeout. */
 const NMAP = ['nmap', '-n', '--send-ip', '--max-retries', '1', '--max-rtt-timeout', '200ms'];
 
 const scan = (name: string, wordsOf: (site: Site) => readonly string[]): Trial => ({
@@ -45,7 +45,7 @@ const SCANS: readonly Trial[] = [
   scan('sweep-ping', () => ['-sn', '-PE', ABSENT]),
 ];
 
-/** As many as it takes: `ab` has no setting for its rate. */
+/** An HTTP flood at full speed, because `ab` has no option to limit its rate. */
 const requests = (
   name: string,
   service: Service,

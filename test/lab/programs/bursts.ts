@@ -1,10 +1,10 @@
-/** Honest clients at full speed, on a line without delay: each is over within a second or a few. */
+/** Benign clients at full speed on a link without latency. Each burst lasts seconds at most. */
 import { bytesOf, chore, several } from './chores.ts';
 import { http, https, originOf, type Service, write } from './services.ts';
 import type { Site } from './site.ts';
 import { madeUp, type Trial } from './trial.ts';
 
-/** Files from 200 bytes to 100 KB, of which small ones are the most. Returns their paths. */
+/** Writes files of 200 bytes to 100 KB, mostly small ones, and returns their paths. */
 const writeFiles = (site: Site, count: number): readonly string[] =>
   Array.from({ length: count }, () => {
     const name = `files/${madeUp(site, 4, 12)}.png`;

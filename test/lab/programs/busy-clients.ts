@@ -7,7 +7,7 @@ import { madeUp, type Trial } from './trial.ts';
 
 const WORK_S = 12;
 
-/** It gives one address for every name below DOMAIN. */
+/** A DNS-over-TLS server that resolves every name under DOMAIN to the same address. */
 const unbound: Service = {
   port: 853,
   programs: ['unbound', 'openssl'],
@@ -49,7 +49,10 @@ const mosquittoPub: Client = (site, perSecond, port) => [
 
 const PADDING_OPTION = 12;
 
-/** dnsperf adds the same padding to every query, so only names of one length give queries of one size, as RFC 8467 has them. */
+/**
+ * Padding by RFC 8467 gives all queries the same size. dnsperf adds a fixed amount, so the names
+ * must have the same length.
+ */
 const dnsperf: Client = (site, perSecond, port) => {
   const names = Array.from({ length: 500 }, () => `${madeUp(site, 8, 8)}.${DOMAIN} A\n`);
   return [
@@ -76,7 +79,7 @@ const pool = (name: string, service: Service, words: readonly [string, ...string
     return () => host.succeed(words);
   });
 
-/** A program for Node that sends `request` in each connection, unless it is empty. */
+/** A Node.js client that sends `request`, which may be empty, on each connection of its pool. */
 const nodePool = (name: string, service: Service, request: string): Trial => {
   const place = `{ host: '${SERVER}', port: ${service.port}, rejectUnauthorized: false }`;
   const open = `require('node:tls').connect(${place}).resume().write(${JSON.stringify(request)})`;

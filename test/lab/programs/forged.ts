@@ -7,7 +7,7 @@ import { http, serve, write } from './services.ts';
 import { BRIDGE, BRIDGE_MAC, SERVER } from './site.ts';
 import type { Trial } from './trial.ts';
 
-/** Set aside for tests (RFC 2544). */
+/** This range is reserved for benchmarks (RFC 2544). */
 const FORGED = '198.18.0.0/16';
 const LASTS_S = 4;
 
@@ -39,7 +39,7 @@ export const FORGED_TRIALS: readonly Trial[] = Object.entries(KINDS).map(([name,
     const { rng } = site;
     await serve(site, http);
     const host = site.host('outside');
-    // Answers leave by the wire, and end at the host that asked for them.
+    // Replies to the forged addresses are routed over the bridge to the flooding host.
     const back = ['via', host.address, 'dev', BRIDGE, 'onlink'];
     await site.servers.succeed(['ip', 'route', 'add', FORGED, ...back]);
     const [perSecond, senders] = [rng.between(500, 5_000), rng.between(30, 60_000)];

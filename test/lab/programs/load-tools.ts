@@ -20,7 +20,7 @@ const tool = (
       const words = [program, ...wordsOf(site)];
       return async () => {
         const { code, stdout, stderr } = await host.run(words);
-        // hping3 ends with 1 where nobody has answered.
+        // hping3 exits with 1 if it got no reply.
         const isSilence = code === 1 && /[1-9]\d* packets transmitted/.test(stderr);
         if (code !== 0 && !isSilence)
           throw new Error(`${program} ended with ${code}: ${stdout}${stderr}`);

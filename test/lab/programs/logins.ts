@@ -1,4 +1,4 @@
-/** Logins by the ordinary client of each service: with one wrong password after the other, and as often with the right one. */
+/** Repeated logins by each service's standard client, with wrong passwords or the right one. */
 import { programOf } from '#test/kit/machine/programs.ts';
 import * as services from './services.ts';
 import { PASSWORD, type Service, serve, USER, write } from './services.ts';
@@ -12,15 +12,15 @@ type Login = {
   readonly service: Service;
   readonly client: string;
   readonly call: (password: string, port: number, site: Site) => Call;
-  /** What the client says when it is refused. */
+  /** Matches the client's output after a failed login. */
   readonly refused: RegExp;
-  /** The lab has no user there who could get in. */
+  /** The lab has no working account for this service. */
   readonly isClosed?: boolean;
-  /** Nothing but its port says that people log in there. */
+  /** The session is encrypted, so only the port identifies it as a login service. */
   readonly isSecret?: boolean;
 };
 
-/** It trusts any server. The key of the site stands for the right password. */
+/** Host keys are not checked. Logins that should succeed use the site's key, not a password. */
 const SSH = ['-F', 'none', '-oStrictHostKeyChecking=no', '-oUserKnownHostsFile=/dev/null'];
 export const BY_KEY = [...SSH, '-oBatchMode=yes', '-i', 'client'];
 
@@ -51,7 +51,7 @@ const byCurl = (name: string, service: Service, scheme: string, path = '/'): Log
   },
 });
 
-/** `line`: its words, with `%h` for the server, `%p` for the port and `%s` for the password. */
+/** `line` is the command, with `%h` for the server, `%p` the port and `%s` the password. */
 const byClient = (name: string, service: Service, line: string, refused: RegExp): Login => {
   const [client = '', ...rest] = line.split(' ');
   const call: Login['call'] = (password, port) => {
@@ -143,7 +143,7 @@ const trialOf = (login: Login, isGuessed: boolean): Trial => ({
       lanes: rng.between(2, 4),
       pauseMs: rng.between(0, 600),
     };
-    // Whoever knows the password mistypes it once.
+    // A legitimate user mistypes the password once.
     const passwords = Array.from({ length: pace.times }, (_, turn) =>
       isGuessed || turn === 0 ? madeUp(site, 5, 12) : PASSWORD,
     );
@@ -151,7 +151,7 @@ const trialOf = (login: Login, isGuessed: boolean): Trial => ({
   },
 });
 
-/** An internal program works with its service. Then its password is changed, and it brings the old one with every request. */
+/** An internal client logs in normally, then keeps sending a password that is no longer valid. */
 const outdatedAt = (login: Login): Trial => ({
   name: `rotated-${login.name}`,
   class: 'benign',

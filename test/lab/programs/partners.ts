@@ -1,4 +1,4 @@
-/** External programs whose work has the sizes of a flood, or the pauses of a slow attack. */
+/** Benign external clients with the volume of a flood or the pauses of a slow attack. */
 import { chore } from './chores.ts';
 import { http, https, originOf, type Service, write } from './services.ts';
 import { madeUp, type Trial } from './trial.ts';

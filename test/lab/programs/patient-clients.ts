@@ -7,7 +7,7 @@ import { madeUp, repeat, type Trial } from './trial.ts';
 
 const PAGE_BYTES = 9_000;
 
-/** A web server that waits for something else, as an application does for its database. */
+/** A web server that answers late, like an application that waits for its database. */
 const answeringAfter = (seconds: number): Service => ({
   port: 80,
   programs: [],

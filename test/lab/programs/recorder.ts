@@ -1,16 +1,19 @@
-/** Writes what passes the bridge of a site into a capture file, by dumpcap. */
+/** Captures the traffic on a site's bridge to a file, using dumpcap. */
 import { readFileSync } from 'node:fs';
 import { until } from '#test/kit/actors/system.ts';
 import { BRIDGE, SERVER, type Site } from './site.ts';
 
 export const RECORDER_PROGRAMS = ['ip', 'ss', 'dumpcap', 'ping'] as const;
 
-/** What the last ping is filled with: the kernel hands packets over in blocks, so only a packet tells how far the file is. */
+/**
+ * The payload of a final marker ping. The kernel delivers packets in blocks, so the file is known
+ * to be complete only when it contains the marker.
+ */
 const LAST = 'c0ffee02';
 const LOOK_MS = 300;
 const BUFFER_MIB = 64;
 
-/** Records while `work` lasts. Rejects where the recorder has lost packets. */
+/** Captures while `work` runs. Rejects if dumpcap dropped packets. */
 export const record = async (
   site: Site,
   file: string,

@@ -1,4 +1,4 @@
-/** Debian's servers as the lab starts them: in the foreground, with files of the site alone, and with one user. */
+/** Debian's servers, set up to run in the foreground with only the site's files and one user. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { until } from '#test/kit/actors/system.ts';
@@ -17,7 +17,7 @@ const AS_NOBODY = ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear
 export type Service = {
   readonly port: number;
   readonly programs: readonly string[];
-  /** Writes its files, and returns the words that start it. */
+  /** Writes the service's files, and returns the command that starts it. */
   readonly prepare: (site: Site, port: number) => Promise<readonly string[]>;
 };
 
@@ -49,7 +49,7 @@ const withRun = (folder: string, ...words: readonly string[]): readonly string[]
   ...words,
 ];
 
-/** The key by which clients get in is `client` in the folder of the site. */
+/** Clients log in with the private key `client` in the site's folder. */
 export const openssh: Service = {
   port: 22,
   programs: ['sshd', 'ssh-keygen'],
@@ -79,7 +79,7 @@ export const dropbear: Service = {
   },
 };
 
-/** It serves the folder `www` of the site, and below /private to USER alone. */
+/** Serves the site's `www` folder. Only USER may access /private. */
 const nginx = (usual: number, isSecret: boolean): Service => ({
   port: usual,
   programs: ['nginx', 'openssl'],
@@ -159,14 +159,14 @@ export const imaps = dovecot('imap', 'imaps', 993);
 export const pop3 = dovecot('pop3', 'pop3', 110);
 export const submission = dovecot('submission', 'submission', 587);
 
-/** Postfix's server for tests: it takes every mail, and keeps none. */
+/** Postfix's test server, which accepts and discards all mail. */
 export const smtp: Service = {
   port: 25,
   programs: ['smtp-sink'],
   prepare: async (_, port) => [programOf('smtp-sink')!, '-u', USER, `${SERVER}:${port}`, '100'],
 };
 
-/** It knows every name below `www` of DOMAIN, and that there is no other. */
+/** Resolves every name under www.DOMAIN, and returns NXDOMAIN for all others. */
 export const dnsmasq: Service = {
   port: 53,
   programs: ['dnsmasq'],
@@ -186,7 +186,7 @@ export const postgres: Service = {
     const rules = settings(site, 'hba.conf', 'host all all all scram-sha-256');
     const place = ['-h', SERVER, '-p', `${port}`, '-k', '', '-c', `hba_file=${rules}`];
     const memory = ['-c', 'dynamic_shared_memory_type=mmap'];
-    // What it shares between its processes is gone with the namespace, however it ends.
+    // With its own IPC namespace, its shared memory is freed however it exits.
     return [
       'unshare',
       '--ipc',
@@ -205,7 +205,7 @@ export const mariadb: Service = {
   programs: ['mariadbd', 'mariadb-install-db'],
   prepare: async (site, port) => {
     const data = await own(site, 'mariadb');
-    // A server that starts deletes the temporary tables of any other in its folder for them.
+    // MariaDB deletes all temporary tables in its tmpdir at startup, so each server has its own.
     const folders = [`--datadir=${data}`, `--tmpdir=${await own(site, 'temporary')}`];
     const given = ['--no-defaults', `--user=${USER}`, ...folders];
     await site.servers.succeed(['mariadb-install-db', ...given, '--skip-test-db']);
@@ -275,7 +275,7 @@ export const samba: Service = {
   },
 };
 
-/** Resolves when `program` has a socket of this kind at that port. That of a raw socket is the number of its protocol. */
+/** Waits until `program` listens on `port`. For a raw socket, `port` is the protocol number. */
 export const listening = async (
   host: Host,
   program: Running,
@@ -294,6 +294,6 @@ export const listening = async (
   );
 };
 
-/** Resolves when it listens. */
+/** Starts the service and waits until it listens. */
 export const serve = async (site: Site, service: Service, port = service.port): Promise<void> =>
   listening(site.servers, site.servers.start(await service.prepare(site, port)), '-t', port);

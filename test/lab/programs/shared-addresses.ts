@@ -1,4 +1,4 @@
-/** One attacker among honest people behind the same address. He is to be found, and they are not to be dropped with him. */
+/** An attacker shares a NAT address with benign users. Detection must not get them blocked. */
 import { browseBehind, writePages } from './chores.ts';
 import { http, serve, USER } from './services.ts';
 import { type Host, SERVER, type Site } from './site.ts';

@@ -1,6 +1,6 @@
 /**
- * A network for one run of real programs: a site with its servers, and hosts within it and outside. Each is a network namespace
- * that is made here and removed, and none has a way to any other network.
+ * An isolated network for one run of real programs: servers, and internal and external hosts. Each
+ * is a network namespace that this module creates and removes, with no route to other networks.
  */
 import { chmodSync } from 'node:fs';
 import type { Random } from '#actors/telemetry/synthetic/random.ts';
@@ -13,11 +13,11 @@ export const BRIDGE_MAC = '02:00:00:00:00:01';
 const GATEWAY = '10.50.0.1';
 /** Where services listen. */
 export const SERVER = '10.50.0.10';
-/** Every address of this network answers, and those of the other one are silent. */
+/** Every address in PRESENT answers, and none in ABSENT does. */
 export const PRESENT = '10.50.0.0/25';
 export const ABSENT = '10.50.9.0/25';
 
-/** Behind each router. */
+/** The prefix of the private network behind each router. */
 const HOME = '192.168.1';
 
 export type Variables = { readonly [name: string]: string };
@@ -25,40 +25,40 @@ export type Variables = { readonly [name: string]: string };
 export type Host = {
   readonly address: string;
   readonly start: (words: readonly string[], variables?: Variables) => Running;
-  /** To its end, whatever that is. */
+  /** Runs a command until it exits, with any exit code. */
   readonly run: (words: readonly string[], variables?: Variables) => Promise<Finished>;
-  /** Rejects with the words of a program that fails. */
+  /** Runs a command and returns its stdout. If it fails, rejects with the command and output. */
   readonly succeed: (words: readonly string[], variables?: Variables) => Promise<string>;
 };
 
 export type Site = {
   readonly rng: Random;
-  /** For the files of services and clients, whoever they run as. */
+  /** Holds the files of services and clients. Every user can read it. */
   readonly folder: string;
   /** The namespace of all servers, which also has the bridge that every packet passes. */
   readonly servers: Host;
-  /** Another one each time. */
+  /** Creates a new host. */
   readonly host: (where: 'inside' | 'outside') => Host;
-  /** Another host, which has so many more behind it. All that they send leaves with its address (NAT). Needs nft. */
+  /** Creates a NAT router with `hosts` hosts behind it. Needs nft. */
   readonly router: (where: 'inside' | 'outside', hosts: number) => Router;
   readonly remove: () => void;
 };
 
 export type Router = Host & {
   readonly hosts: readonly Host[];
-  /** Passes what comes to a port of its own on to a port of the server, in its own name. */
+  /** Forwards its `port` to port `to` of the server, with its own address as the source. */
   readonly forward: (port: number, to: number) => void;
 };
 
 const open = new Set<Site>();
-// Servers would outlive a lab that is interrupted, and their namespaces with them.
+// Without this, servers and their namespaces would outlive an interrupted run.
 process.prependListener('exit', () => {
   for (const site of open) site.remove();
 });
 
 /**
- * How a link is brought up. A mirror port shows segments as large as the wire has them. A capture on a server shows them merged,
- * because its network card cuts and joins them (offloading).
+ * Arguments of `ip link set`. A mirror port shows segments at their size on the wire. A capture on
+ * a server shows them merged, because of segmentation and receive offloading.
  */
 const LINKS = { wire: 'gso_max_segs 1 up', merged: 'up' } as const;
 
@@ -85,10 +85,10 @@ const translate = (namespace: string): Router['forward'] => {
   return (port, to) => nft(`add rule ip lab coming tcp dport ${port} dnat to ${SERVER}:${to}`);
 };
 
-/** Against a client that waits for ever: the slowest one takes a minute. */
+/** A timeout for clients that hang. The slowest client normally takes a minute. */
 const PROGRAM_S_MAX = 300;
 
-/** Programs read no settings of whoever runs the lab. */
+/** Programs get a clean environment and HOME, so they do not read the user's settings. */
 const hostIn = (namespace: string, address: string, folder: string): Host => {
   const start: Host['start'] = (words, variables = {}) =>
     launch('ip', ['netns', 'exec', namespace, ...words], {
@@ -140,7 +140,7 @@ export const newSite = (rng: Random, segments: Segments): Site => {
     const own = `${name}-${namespaces.length}`;
     const front = host(where);
     configure(own, `addr add ${HOME}.1/32 dev lo`);
-    // Packets of Windows begin with more hops than those of the other systems. Many offices have nothing else, or none of it.
+    // The initial TTL is 128 on Windows and 64 elsewhere. Many offices have only one kind.
     const hops = rng.pick<readonly [number, ...number[]]>([[64], [128], [64, 128]]);
     const hosts = Array.from({ length: count }, (_, k) => {
       const [behind, address] = [`${own}-${k}`, `${HOME}.${10 + k}`];

@@ -13,11 +13,11 @@ import { madeUp, repeat, type Trial } from './trial.ts';
 type Login = {
   readonly name: string;
   readonly service: Service;
-  /** Its words, with `%h` for the server and its port, `%s` for the password, `%v` for a value that it sends, and `~` for a space. */
+  /** The command. `%h`: server, `%p`: port, `%s`: password, `%v`: a value to send, `~`: space. */
   readonly line: string;
-  /** What the client says when it is refused. */
+  /** Matches the client's output after a failed login. */
   readonly refused: RegExp;
-  /** The lab has no user there who could get in. */
+  /** The lab has no working account for this service. */
   readonly isClosed?: boolean;
   /** Its server delays each refusal by seconds. */
   readonly isSlow?: boolean;

@@ -1,26 +1,29 @@
-/** A scenario that real programs act out. */
+/** A trial is a scenario whose traffic comes from real programs. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Site } from './site.ts';
 
 export type Trial = {
   readonly name: string;
-  /** As in the names of files. */
+  /** The class label, as used in capture file names. */
   readonly class: string;
-  /** All that it starts. */
+  /** Every program that the trial runs. */
   readonly programs: readonly string[];
-  /** Starts its servers. What it resolves to makes the traffic, and rejects where a program has not done what the class says. */
+  /**
+   * Starts the servers, and resolves to a function that generates the traffic. That function
+   * rejects if a program does not behave as the class requires.
+   */
   readonly prepare: (site: Site) => Promise<() => Promise<unknown>>;
 };
 
 export type Pace = {
   readonly times: number;
-  /** So many go on side by side. */
+  /** The number of calls that run concurrently. */
   readonly lanes: number;
-  /** The longest pause after each. */
+  /** The maximum pause after each call. */
   readonly pauseMs: number;
 };
 
-/** Does something again and again. Pauses are drawn beforehand, so that a seed gives the same ones whoever ends first. */
+/** Repeats `work`. Pauses are drawn in advance, so they depend on the seed and not on timing. */
 export const repeat = async (
   { rng }: Site,
   { times, lanes, pauseMs }: Pace,
@@ -37,6 +40,6 @@ export const repeat = async (
   await Promise.all(Array.from({ length: lanes }, lane));
 };
 
-/** Letters that nobody would think up. */
+/** A random string of `least` to `most` letters and digits. */
 export const madeUp = ({ rng }: Site, least: number, most: number): string =>
   Array.from({ length: rng.between(least, most) }, () => rng.between(0, 35).toString(36)).join('');

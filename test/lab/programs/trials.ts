@@ -1,4 +1,4 @@
-/** All scenarios that real programs act out, and how one of them becomes a capture. */
+/** Lists all trials (scenarios with real programs), and records them as captures. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { random } from '#actors/telemetry/synthetic/random.ts';
@@ -52,8 +52,8 @@ const lettersOf = (number: number): string =>
     : lettersOf(Math.floor((number - 1) / 26)) + (10 + ((number - 1) % 26)).toString(36);
 
 /**
- * Acts it out in a network of its own, and returns the capture, which is in the folder only if all went well. Every second variant
- * is recorded with merged segments. Needs root.
+ * Runs a trial in its own network and returns the path of the capture, which is written only on
+ * success. Even variants are recorded with merged segments. Needs root.
  */
 export const actOut = async (
   trial: Trial,

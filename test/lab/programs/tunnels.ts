@@ -1,10 +1,10 @@
-/** A host of the site sends a file to one outside, hidden in names (iodine, dns2tcp) or in pings (ptunnel-ng). */
+/** An internal host exfiltrates a file over DNS (iodine, dns2tcp) or ICMP (ptunnel-ng). */
 import { ICMP } from '../packet.ts';
 import { listening, write } from './services.ts';
 import type { Host, Site } from './site.ts';
 import { madeUp, type Trial } from './trial.ts';
 
-/** Where the file is taken, and where the tunnel begins. */
+/** The port that receives the file, and the local port of the tunnel's entry. */
 const [SINK_PORT, ENTRY_PORT] = [9_000, 9_001];
 
 type Ends = { readonly site: Site; readonly inside: Host; readonly outside: Host };
@@ -34,7 +34,7 @@ const tunnel = (name: string, programs: readonly string[], dig: Dig): Trial => (
 
 const domainOf = (site: Site): string => `t.${madeUp(site, 5, 10)}.example`;
 
-/** The far end of iodine's own network. */
+/** The server's address inside the iodine tunnel. */
 const TUNNEL_SERVER = '172.31.7.1';
 
 const iodine = (type: string): Trial =>

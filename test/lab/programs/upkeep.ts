@@ -1,4 +1,4 @@
-/** What those who look after servers do, and their programs. Each of these is much like an attack. */
+/** Benign traffic of server administration and operation that closely resembles attacks. */
 import { until } from '#test/kit/actors/system.ts';
 import { programOf } from '#test/kit/machine/programs.ts';
 import { chore } from './chores.ts';
@@ -18,7 +18,7 @@ import {
 import { SERVER } from './site.ts';
 import { repeat, type Trial } from './trial.ts';
 
-/** A build server learns the keys of the server to which it deploys. */
+/** A build server fetches the SSH host keys of its deployment target. */
 const keys = chore('host-keys', ['ssh-keyscan'], [openssh], (site) => {
   const host = site.host('outside');
   return () =>
@@ -27,7 +27,7 @@ const keys = chore('host-keys', ['ssh-keyscan'], [openssh], (site) => {
     );
 });
 
-/** Without a password the server refuses it, which shows that it is up. */
+/** A health check without a password: the refused login shows that the server is up. */
 const health = chore('database-health', ['mysqladmin'], [mariadb], (site) => {
   const host = site.host('inside');
   const words = ['mysqladmin', '--no-defaults', '-h', SERVER, 'ping'];
@@ -44,7 +44,7 @@ const largePings = chore('large-pings', [], [], (site) => {
 const FILM_BYTES = 1 << 20;
 const VIEWERS = 40;
 
-/** A proxy passes on films as fast as its visitors watch them. */
+/** A proxy downloads videos only as fast as its users watch them. */
 const films = chore('slow-readers', ['wget'], [http], (site) => {
   write(site, 'www/film', Buffer.alloc(FILM_BYTES));
   const host = site.host('inside');
@@ -55,7 +55,7 @@ const films = chore('slow-readers', ['wget'], [http], (site) => {
 
 const SEARCHED = ['default.svc.cluster.local', 'svc.cluster.local', 'cluster.local'];
 
-/** The pods of a node of Kubernetes try each name below three domains first, for both families of addresses. */
+/** Kubernetes pods first try each name under three search domains, for both A and AAAA. */
 const searchList = chore('search-list', ['dnsperf'], [dnsmasq], (site) => {
   const host = site.host('inside');
   const names = Array.from({ length: site.rng.between(3, 20) }, (_, k) => `api${k}.www.${DOMAIN}`);
@@ -87,14 +87,14 @@ const pool = chore('ended-pool', ['psql'], [postgres], (site) => {
   };
 });
 
-/** Each call asks for TLS first, which this server does not have. */
+/** Each FTP session first requests TLS, which this server does not support. */
 const files = chore('ftp-without-tls', ['curl'], [vsftpd], (site) => {
   const host = site.host('outside');
   const words = ['curl', '-qsS', '--ssl', `ftp://${SERVER}/prices.csv`];
   return () => repeat(site, { times: 20, lanes: 1, pauseMs: 1_000 }, () => host.succeed(words));
 });
 
-/** A firewall lets the commands of FTP through, and refuses its transfers. */
+/** A firewall allows FTP's control connection, but rejects its data connections. */
 const blockedFiles = chore('ftp-behind-firewall', ['curl', 'nft'], [vsftpd], (site) => {
   const host = site.host('outside');
   const firewall = [
