@@ -1,7 +1,7 @@
-/** Filters of tcpdump, run by the library that tcpdump and tshark have for them: https://www.tcpdump.org/manpages/pcap.3pcap.html */
+/** Runs tcpdump filters with libpcap: https://www.tcpdump.org/manpages/pcap.3pcap.html */
 import koffi from 'koffi';
 
-/** Debian has kept an older name than all others. */
+/** Debian uses an older soname for libpcap than other distributions. */
 const opened = (): ReturnType<typeof koffi.load> => {
   try {
     return koffi.load('libpcap.so.0.8');
@@ -15,7 +15,7 @@ const PROGRAM_BYTES = 16;
 const HEADER_BYTES = 32;
 const NO_NETMASK = 0xffff_ffff;
 
-/** Numbers of the packets of a capture that the filter selects, from 1. Throws where it is no filter. */
+/** Returns the 1-based numbers of the packets that match. Throws if the filter is invalid. */
 export const selectedByBpf = (file: string, filter: string): readonly number[] => {
   const library = opened();
   const call = (declaration: string) => library.func(declaration);

@@ -1,6 +1,6 @@
 /**
- * A capture made for load: many hosts, each of which scans a server with whole connections, one host after the
- * other. Every scanner is an incident of its own, and none of its addresses is forged.
+ * A capture for load tests: many hosts in turn run a connect scan against one server. Each scanner
+ * is a separate incident, and no address is spoofed.
  */
 import { attackPackets } from '#actors/telemetry/synthetic/attacks.ts';
 import { random } from '#actors/telemetry/synthetic/random.ts';
@@ -19,7 +19,7 @@ const scannerAddress = (index: number): string =>
 /** Initial sequence numbers: a connection is complete when each side has acknowledged that of the other. */
 const [OURS, THEIRS] = [1000, 5000];
 
-/** One connect() to `port`: a handshake and its end where it is open, SYN and RST where it is not. */
+/** One connect() to `port`: a handshake and a reset if it is open, SYN and RST if it is closed. */
 const attempt = (scanner: string, port: number, timeUs: number, from: number): Captured[] => {
   const out = (flags: string, after: number, numbers: object): Captured => ({
     timeUs: timeUs + after,
@@ -77,7 +77,7 @@ const framed = (one: Planned): Captured => {
     payload: one.payloadBytes,
   });
   const datagram = ip4(textOf(one.source), textOf(one.destination), PROTOCOL_TCP, segment);
-  // Their content is made up: the capture keeps the headers alone, as many do.
+  // The payload is only filler, so this capture keeps just the headers, as many real ones do.
   return {
     timeUs: one.timeUs,
     frame: ethernet(datagram),
@@ -85,7 +85,10 @@ const framed = (one: Planned): Captured => {
   };
 };
 
-/** No two of one kind overlap much. A flood has thousands of packets, which every node of the tests would have to read. */
+/**
+ * Attacks of one kind barely overlap. Floods are few, because each has thousands of packets that
+ * every test node must read.
+ */
 const KINDS = [
   { attack: 'brute_force', count: 2, everyMs: 1200 },
   { attack: 'http_flood', count: 1, everyMs: 3000 },
@@ -94,8 +97,8 @@ const KINDS = [
 ] as const;
 
 /**
- * The scans of `campaign`, and with them password guessers, a flood of requests and a flood of forged SYN: always the
- * same bytes.
+ * The scans of `campaign`, plus password guessing, an HTTP flood and a spoofed SYN flood. The
+ * output is deterministic.
  */
 export const mixedCampaign = (scanners: number, everyMs: number): Uint8Array => {
   const chance = random(7);

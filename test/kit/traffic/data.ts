@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** Absolute path of the data folder, there or not. */
+/** Absolute path of the data folder, which may not exist. */
 export const dataDir = path.resolve(root, process.env.CYBERMESH_DATA ?? '../shared/data');
 
 /** False where the data folder is absent: `test.skipIf(!hasData)('... (needs the data folder)', ...)`. */

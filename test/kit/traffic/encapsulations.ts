@@ -1,4 +1,4 @@
-/** A datagram as each link layer and tunnel carries it, by the specifications of those. */
+/** Wraps an IP datagram in each link layer and tunnel, following their specifications. */
 import { ethernet, ip4, ip6, udp } from './packets.ts';
 
 const zeros = (count: number): number[] => Array.from({ length: count }, () => 0);
@@ -36,7 +36,7 @@ const SWITCH_TAGS = [
   { name: 'HSR', tag: [0x89, 0x2f, 0, 0x30, 0, 1] },
 ];
 
-/** Link layers without Ethernet, and what stands between Ethernet and IP. */
+/** Link layers other than Ethernet, and headers that come between Ethernet and IP. */
 export const LINKS: readonly Encapsulation[] = [
   { name: 'PPP', link: 9, wrap: (d) => [0xff, 3, 0, isV6(d) ? 0x57 : 0x21, ...d] },
   { name: 'PPP with short fields', link: 9, wrap: (d) => [isV6(d) ? 0x57 : 0x21, ...d] },

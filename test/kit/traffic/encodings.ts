@@ -1,11 +1,11 @@
-/** The bytes of a text as the programs of people save it. */
+/** The text encodings and line endings in which users' programs save files. */
 
 const utf16 = (text: string, bigEndian: boolean): Uint8Array => {
   const bytes = Buffer.from(text, 'utf16le');
   return bigEndian ? bytes.swap16() : bytes;
 };
 
-/** Name of the form and how it is written; every reader of ours gives the same for each. */
+/** Each format's name and encoder. Our readers must give the same result for all of them. */
 export const FORMS: readonly (readonly [string, (text: string) => Uint8Array])[] = [
   ['UTF-8 with a byte-order mark', (text) => Buffer.from(`\uFEFF${text}`)],
   ['UTF-16, little-endian', (text) => utf16(`\uFEFF${text}`, false)],

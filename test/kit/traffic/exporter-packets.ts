@@ -1,7 +1,7 @@
-/** Packets as exporters of flows send them, byte by byte after RFC 3954 and RFC 7011; none of the product's code. */
+/** Builds flow export packets byte by byte (RFC 3954, RFC 7011), without the product's code. */
 
 export type Value = number | string | Uint8Array;
-/** Number of the element, its length in bytes (65535: each record says it), the enterprise it belongs to. */
+/** An information element: its ID, length in bytes (65535 for variable) and enterprise number. */
 export type Field = readonly [id: number, length: number, enterprise?: number];
 
 const VARIABLE = 0xffff;
@@ -24,7 +24,7 @@ const u16 = (...values: readonly number[]): Uint8Array =>
 const u32 = (...values: readonly number[]): Uint8Array =>
   joined(...values.map((value) => number(value, 4)));
 
-/** A dotted address, or a number, or bytes as they are. */
+/** Encodes a dotted IPv4 address, a number or raw bytes as the value of a field. */
 const bytesOf = (value: Value, [, length]: Field): Uint8Array => {
   const bytes =
     typeof value === 'number'
@@ -41,7 +41,7 @@ const bytesOf = (value: Value, [, length]: Field): Uint8Array => {
 const fieldOf = ([id, length, enterprise]: Field): Uint8Array =>
   enterprise === undefined ? u16(id, length) : joined(u16(id | 0x8000, length), u32(enterprise));
 
-/** A set, filled up to a multiple of four bytes as both RFCs recommend. */
+/** A set, padded to a multiple of four bytes as both RFCs recommend. */
 export const set = (id: number, ...parts: readonly Uint8Array[]): Uint8Array => {
   const content = joined(...parts);
   const padding = new Uint8Array((4 - (content.length % 4)) % 4);
@@ -58,7 +58,7 @@ export const data = (
 ): Uint8Array =>
   set(id, ...records.map((row) => joined(...fields.map((field, i) => bytesOf(row[i]!, field)))));
 
-/** RFC 3954, 6.1: lengths of scopes and options in bytes. */
+/** An options template (RFC 3954, 6.1). Its header has the scope and option lengths in bytes. */
 export const options9 = (
   id: number,
   scopes: readonly Field[],
@@ -66,7 +66,7 @@ export const options9 = (
 ): Uint8Array =>
   set(1, u16(id, scopes.length * 4, fields.length * 4), ...[...scopes, ...fields].map(fieldOf));
 
-/** RFC 7011, 3.4.2.2: number of all fields, and of scopes among them. */
+/** An options template (RFC 7011, 3.4.2.2). Its header has the total and scope field counts. */
 export const optionsIpfix = (
   id: number,
   scopes: readonly Field[],
@@ -111,7 +111,7 @@ export type Flow5 = {
   readonly protocol?: number;
 };
 
-/** `sampling`: one packet of so many. */
+/** A NetFlow v5 packet. The sampling rate is 1 in `sampling`; 0 means unsampled. */
 export const packet5 = (
   { seconds, uptimeMs = 0, sequence = 0 }: Head,
   flows: readonly Flow5[],
@@ -136,14 +136,14 @@ export const packet5 = (
   );
 };
 
-/** A block of sFlow: its format, its length, and words of four bytes. */
+/** An sFlow structure: its format, its length, and its content padded to four-byte words. */
 export const block = (format: number, ...parts: readonly Uint8Array[]): Uint8Array => {
   const content = joined(...parts);
   const padding = new Uint8Array((4 - (content.length % 4)) % 4);
   return joined(u32(format, content.length + padding.length), content, padding);
 };
 
-/** One packet of `rate`, by the first bytes of its Ethernet frame. */
+/** An sFlow sample of 1 in `rate` packets, with the first `kept` bytes of the Ethernet frame. */
 export const frameSample = (
   rate: number,
   frame: Uint8Array,
@@ -157,7 +157,7 @@ export const frameSample = (
   return block(isExpanded ? 3 : 1, head, record);
 };
 
-/** sflow_version_5.txt: an agent with an IPv4 address, and its samples. */
+/** An sFlow datagram (sflow_version_5.txt) from an agent with an IPv4 address. */
 export const packetSflow = (sequence: number, ...samples: readonly Uint8Array[]): Uint8Array =>
   joined(
     u32(5, 1),

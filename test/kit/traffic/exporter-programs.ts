@@ -1,4 +1,4 @@
-/** Exporters of flows that others wrote. Each reads a capture file, and sends to ports of the loopback interface. */
+/** Third-party flow exporters. Each reads a capture file and exports to loopback ports. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { FILE_HEADER_BYTES, RECORD_BYTES } from '#test/lab/packet.ts';
@@ -8,16 +8,16 @@ export type Order = {
   readonly capture: string;
   /** For the program's own files. */
   readonly folder: string;
-  /** Where it is to send each of its forms, by their names. */
+  /** The destination port for each export format, by the format's name. */
   readonly ports: ReadonlyMap<string, number>;
 };
 
 export type ExporterProgram = {
   readonly name: string;
   readonly programs: readonly string[];
-  /** The settings of each form in which it tells flows. */
+  /** The program's settings for each export format. */
   readonly forms: { readonly [name: string]: readonly string[] };
-  /** Resolves to its processes when they have the capture. They may go on sending after that, and some never end. */
+  /** Resolves to the processes once they have the capture. They may keep sending or never exit. */
   readonly start: (order: Order) => Promise<readonly Running[]>;
 };
 
@@ -39,7 +39,7 @@ export const SOFTFLOWD: ExporterProgram = {
     }),
 };
 
-/** The settings of pmacctd, with one plugin for each form. `capture` may be `-`, for standard input. */
+/** Writes pmacctd's configuration, with one plugin per format. `capture` may be `-` (stdin). */
 export const pmacctSettings = ({ capture, folder, ports }: Order): string => {
   const plugins = [...ports].map(([form, port]) => {
     const [kind, ...settings] = PMACCT.forms[form]!;
@@ -80,7 +80,7 @@ export const FPROBE: ExporterProgram = {
     }),
 };
 
-/** Of a capture that the lab has written, in hexadecimal, filled up to the lengths that they had. */
+/** The frames of a lab capture in hexadecimal, padded with zeros to their original lengths. */
 const framesOf = (capture: string): readonly string[] => {
   const file = readFileSync(capture);
   const frames: string[] = [];
@@ -92,10 +92,10 @@ const framesOf = (capture: string): readonly string[] => {
   return frames;
 };
 
-/** A simulated port drops what comes beyond a hundred frames, and the switch takes 32 between two commands. */
+/** A dummy port queues at most 100 frames, and the switch reads 32 between two commands. */
 const FRAMES_AT_ONCE = 32;
 
-/** A switch whose ports are simulated: it needs no rights, and touches no network of the machine. */
+/** A switch with dummy ports, which needs no privileges and touches no real network. */
 export const OPEN_VSWITCH: ExporterProgram = {
   name: 'Open vSwitch',
   programs: ['ovs-vswitchd'],
@@ -140,7 +140,7 @@ export const OPEN_VSWITCH: ExporterProgram = {
         ...frames.slice(k, k + FRAMES_AT_ONCE),
       );
     }
-    // NetFlow tells a flow when the switch forgets it.
+    // The switch exports a NetFlow record only when it evicts the flow.
     await succeed('ovs-appctl', 'revalidator/purge');
     return running;
   },

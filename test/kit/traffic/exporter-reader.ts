@@ -1,4 +1,4 @@
-/** The decoder of exporters' packets, with all that it has told. */
+/** Wraps the flow export decoder, and collects its records, messages and counters. */
 import { type Counter, decoder } from '#actors/telemetry/exporters/packets.ts';
 import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
 import { formatIp } from '#proto/ip.ts';

@@ -1,6 +1,6 @@
 /**
- * A router on a clock of its own: what passes it is told in packets of NetFlow v5 once it has ended, and goes through the
- * collector of telemetry and the whole chain of detection, without sockets and threads.
+ * A router on a simulated clock. It exports finished connections as NetFlow v5 (or ulogd's IPFIX)
+ * to telemetry's collector and the whole detection chain, without sockets or threads.
  */
 import { readFileSync } from 'node:fs';
 import { conversations } from '#actors/telemetry/exporters/conversations.ts';
@@ -21,13 +21,13 @@ import {
 
 const SECONDS = 1_700_000_000;
 const WAIT_S = 20;
-/** As many fit a packet. */
+/** The most records that fit in a NetFlow v5 packet. */
 const RECORDS_MAX = 30;
 const TCP = 6;
 
 export type Side = { readonly packets: number; readonly bytes: number; readonly flags?: number };
 export type Passing = {
-  /** Seconds after the beginning. */
+  /** When the connection ended, in seconds since the start of the run. */
   readonly at: number;
   readonly tookMs?: number;
   readonly from: string;
@@ -35,11 +35,11 @@ export type Passing = {
   readonly ports: readonly [number, number];
   readonly protocol?: number;
   readonly there: Side;
-  /** Without it there was no answer. */
+  /** Undefined if there was no reply. */
   readonly back?: Side;
 };
 
-/** `summed`: as ulogd tells them. */
+/** Which directions the router exports. `summed` adds both into one record, as ulogd does. */
 export type Directions = 'both' | 'one' | 'summed';
 
 /** The template of ulogd 2.0.8. */
@@ -58,7 +58,7 @@ export const packetOfUlogd = (seconds: number, sequence: number, over: readonly 
   return packetIpfix({ seconds, sequence }, ...sets);
 };
 
-/** Ways of a connection: the answer begins within the same millisecond, as in a local network. */
+/** One record per direction. The reply starts in the same millisecond, as on a LAN. */
 const recordsOf = (passing: Passing, directions: Directions): readonly Flow5[] => {
   const { from, to, ports, there, back, protocol = TCP, tookMs = 0 } = passing;
   const lastMs = Math.round(passing.at * 1e3) + 100_000;
@@ -69,7 +69,7 @@ const recordsOf = (passing: Passing, directions: Directions): readonly Flow5[] =
   return [{ ...common, from: to, to: from, ports: [destination, source], ...back }, forth];
 };
 
-/** What is published of this traffic, if the router tells one direction of it or both; `sampling`: one packet of so many. */
+/** Returns the detections published for this traffic. The sampling rate is 1 in `sampling`. */
 export const detectedBy = async (
   traffic: readonly Passing[],
   directions: Directions,

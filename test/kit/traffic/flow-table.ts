@@ -12,7 +12,7 @@ const expressionOf = (name: string, at: number): string => {
 
 const integers = new Set(['tot_fwd_pkts', 'tot_bwd_pkts', 'syn_flag_cnt', 'ack_flag_cnt']);
 
-/** A scan: one SYN and the reset that answers it, a port a row, `PORTS` rows a scanner. */
+/** Rows per scanner. Each row is a SYN to one port and the reset that answers it. */
 const PORTS = 200;
 const scanOf = (name: string): string => {
   if (name === 'src_port') return `40000 + i % ${PORTS}`;
@@ -44,7 +44,7 @@ const fill = async (server: PostgresServer, table: string, filling: Filling): Pr
   await server.execute(`ALTER TABLE ${table} ADD PRIMARY KEY (id)`);
 };
 
-/** `id` from 1 to `rows`; three columns besides those of CICFlowMeter: addresses and time. */
+/** Adds `rows` rows with IDs starting at `from`: CICFlowMeter's features, addresses and time. */
 export const fillFlowTable = (
   server: PostgresServer,
   table: string,
@@ -63,7 +63,7 @@ export const fillFlowTable = (
   });
 };
 
-/** So many scanners one after the other, each 200 ports of another host in 200 ms: what detectors find. */
+/** Adds detectable scans: each scanner in turn probes 200 ports of its own target in 200 ms. */
 export const fillScanTable = (
   server: PostgresServer,
   table: string,

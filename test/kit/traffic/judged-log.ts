@@ -1,4 +1,4 @@
-/** Logs in a folder of the test, through their reader and the whole chain of detection, without threads. */
+/** Runs log files through their reader and the whole detection chain, without threads. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -6,7 +6,7 @@ import { openChain } from '../../../bench/detection/chain.ts';
 import { ROOT, temporaryFolder } from '../node/processes.ts';
 import { telemetryReader } from './telemetry-reader.ts';
 
-/** Texts by the names of their files, of which the first is the source. */
+/** File contents by file name. The first file is configured as the telemetry source. */
 export type Logs = { readonly [file: string]: string };
 
 export const logFolder = (): string => {

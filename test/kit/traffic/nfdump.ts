@@ -1,4 +1,4 @@
-/** What nfdump, a collector that others wrote, reads in the packets of an exporter. */
+/** Decodes an exporter's packets with nfdump, a third-party collector. */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
@@ -34,7 +34,7 @@ export const dumpOf = async (
   const [files, port] = [mkdtempSync(path.join(folder, 'nfdump-')), await freePort()];
   const socket = createSocket('udp4').bind(0, '127.0.0.1');
   await once(socket, 'listening');
-  // It repeats each packet before it reads it, so none is sent faster than it is taken.
+  // The collector echoes each packet before parsing it. Waiting for the echo paces the sender.
   const back = ['-R', `127.0.0.1/${socket.address().port}`];
   const running = launch(collector, ['-b', '127.0.0.1', '-p', `${port}`, '-w', files, ...back]);
   try {

@@ -79,7 +79,7 @@ export type Ip4Options = {
   readonly offset?: number;
   readonly more?: boolean;
   readonly optionBytes?: number;
-  /** Instead of the true total length. */
+  /** Overrides the total length field. */
   readonly totalBytes?: number;
 };
 
@@ -160,7 +160,7 @@ export type Captured = {
   /** Microseconds since 1970. */
   readonly timeUs: number;
   readonly frame: readonly number[];
-  /** Bytes that the capture kept; all without it. */
+  /** How many bytes of the frame are captured. The default is all. */
   readonly snap?: number;
 };
 
@@ -168,7 +168,7 @@ export type FileOptions = {
   readonly link?: number;
   readonly bigEndian?: boolean;
   readonly nanos?: boolean;
-  /** With the longer record headers that routers of AVM write. */
+  /** Uses the modified pcap format of AVM routers, which has longer record headers. */
   readonly modified?: boolean;
 };
 

@@ -1,6 +1,7 @@
 /**
- * A scan placed into the middle of another capture, as pcapng: every record of the carrier as it was, in its order,
- * and those of the scan among them by time. What comes out holds bytes of the data folder: for temporary folders only.
+ * Inserts a scan into the middle of another capture (the carrier), and writes pcapng. The carrier's
+ * records keep their content and order, and the scan's are merged in by time. The output contains
+ * packets from the data folder, so write it only to temporary folders.
  */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
@@ -12,7 +13,7 @@ export type CapturedFrame = {
   readonly timeUs: number;
   /** Link type. */
   readonly link: number;
-  /** What the capture kept of it. */
+  /** The captured bytes, which may be truncated. */
   readonly bytes: Uint8Array;
   /** Length on the wire. */
   readonly originalBytes: number;
@@ -71,7 +72,7 @@ const checksum = (header: Uint8Array): number => {
 /** Addresses for the other hosts of a scan (RFC 5737). */
 const elsewhere = (index: number): string => `203.0.113.${1 + (index % 254)}`;
 
-/** Old to new addresses: the scanner, the host that it sends most to, and the rest. */
+/** Maps the busiest host to `scanner`, the next to `target`, and the rest to example addresses. */
 const renaming = (
   frames: readonly CapturedFrame[],
   scanner: string,
@@ -85,7 +86,7 @@ const renaming = (
   return names;
 };
 
-/** The IPv4 frames of a real scan between other addresses; its busiest host is the scanner. */
+/** Rewrites the addresses in a real scan's IPv4 frames. Its busiest host becomes `scanner`. */
 export const between = (
   frames: readonly CapturedFrame[],
   scanner: string,
@@ -140,7 +141,7 @@ export const connectScan = (
       : [out(0, 'S'), back(300, 'RA')];
   });
 
-/** All frames of `carrier`, those of `scan` from the time of its middle frame on. */
+/** Merges `scan` into `carrier`, shifted to start at the time of the carrier's middle frame. */
 export const splice = (
   carrier: readonly CapturedFrame[],
   scan: readonly CapturedFrame[],

@@ -1,10 +1,10 @@
-/** A scene that a test stages, judged by the product's own path. */
+/** Runs a scene that a test builds through the product's detection chain. */
 import { type Scenario, scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import type { Sighted } from '../../../bench/detection/evaluation/incidents.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
-/** Its incidents. `toldBy`: who tells its flows, instead of its packets. */
+/** Returns the scene's incidents. `toldBy` selects flow records or logs instead of packets. */
 export const incidentsOf = async (
   make: (scene: Scene) => void,
   toldBy?: Scenario['toldBy'],
@@ -13,7 +13,7 @@ export const incidentsOf = async (
   return (await judgeVariant(scenario, 'development', 1, false)).incidents;
 };
 
-/** The threats that are reported of it, each once. */
+/** Returns the distinct threats reported for the scene. */
 export const threatsOf = async (
   make: (scene: Scene) => void,
   toldBy?: Scenario['toldBy'],

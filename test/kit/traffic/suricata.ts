@@ -1,4 +1,4 @@
-/** What Suricata itself writes of a capture, with the settings of its package and without any rules. */
+/** Runs the real Suricata on a capture, with its packaged settings and no rules. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,11 +7,11 @@ import { promisify } from 'node:util';
 import { withWholeHeads } from '#test/lab/http.ts';
 import { captureOf, type LabPacket } from '#test/lab/packet.ts';
 
-/** The lab writes no checksums. One thread tells the same each time. */
+/** The lab writes no valid checksums. A single thread makes the output deterministic. */
 const OFFLINE = ['--runmode', 'single', '-k', 'none', '-S', '/dev/null'];
 const QUIET = ['unix-command.enabled=no', 'logging.outputs.1.file.enabled=no'];
 
-/** `settings`: of suricata.yaml, as `name=value`. */
+/** `settings` override suricata.yaml, each as `name=value`. */
 export const suricataLogOf = async (
   capture: Uint8Array,
   settings: readonly string[] = [],
@@ -28,6 +28,6 @@ export const suricataLogOf = async (
   }
 };
 
-/** Suricata leaves out frames that are cut off. */
+/** A capture with complete frames, because Suricata skips truncated ones. */
 export const wholeCaptureOf = (packets: readonly LabPacket[]): Uint8Array =>
   captureOf(withWholeHeads(packets), Number.POSITIVE_INFINITY);

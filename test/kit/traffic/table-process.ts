@@ -1,6 +1,7 @@
 /**
- * A process of its own that reads a table of flows: a line for each batch (first and last row, SHA-256 of its
- * bytes) and one for each durable position. Arguments: data folder, URL, table, rows of a segment.
+ * A child process that reads a flow table. It prints a line for each batch (first and last row,
+ * SHA-256 of its bytes) and for each saved position. Arguments: data folder, URL, table, rows per
+ * segment.
  */
 import { createHash } from 'node:crypto';
 import { FLOW } from '#proto/flow-batch.ts';

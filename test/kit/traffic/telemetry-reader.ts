@@ -1,4 +1,4 @@
-/** Telemetry's io driven to the end of what there is, as the core would; every batch shown to `see`. */
+/** Drives telemetry's io adapter as its core would, and passes every batch to `see`. */
 import { config } from '#actors/telemetry/config.ts';
 import type { Commands, Self } from '#actors/telemetry/core.ts';
 import { io } from '#actors/telemetry/io.ts';
@@ -11,7 +11,10 @@ export type TelemetryReader = {
   readonly messages: Self[];
   readonly log: string[];
   readonly counters: { readonly [name: string]: number };
-  /** Resolves at the end of the source, or when `see` says so. Each batch but the one that it stops at counts as judged. */
+  /**
+   * Reads until the source ends or `see` returns 'stop'. Every batch is acknowledged as judged,
+   * except the one that it stops at.
+   */
   readonly read: (see: (batch: ReadBatch) => 'on' | 'stop') => Promise<void>;
 };
 

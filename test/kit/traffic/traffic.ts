@@ -25,24 +25,27 @@ export type Packet = {
   readonly to: string;
   readonly fromPort?: number;
   readonly toPort?: number;
-  /** TCP unless said. */
+  /** Defaults to TCP. */
   readonly protocol?: number;
   readonly flags?: number;
   readonly sequence?: number;
   readonly acknowledgement?: number;
   readonly payload?: number;
-  /** 64,240 unless said. */
+  /** Defaults to 64,240. */
   readonly window?: number;
   readonly icmpType?: number;
   readonly ttl?: number;
-  /** Of SPEECH. */
+  /** A SPEECH value. */
   readonly speech?: number;
   /** Bits of DOUBT. */
   readonly doubts?: number;
-  /** What it shows of an intrusion, and the hash of what was asked. */
+  /** The sign of an intrusion in the packet. `nameHash` is the hash of what was requested. */
   readonly intrusion?: Intrusion;
   readonly nameHash?: number;
-  /** Of QUESTION; an answer has the networks to which a name leads (named-networks.ts) in place of the numbers of TCP. */
+  /**
+   * Bits of QUESTION. In a DNS response, the TCP number fields hold the networks that the name
+   * resolves to (named-networks.ts).
+   */
   readonly question?: number;
 };
 
@@ -120,7 +123,7 @@ export const scan = (from: string, to: string, ports: number, everyMs: number): 
     sequence: 7,
   }));
 
-/** SYN of `count` different sources to one port. */
+/** One SYN from each of `count` sources, all to the same port. */
 export const synFlood = (to: string, count: number, everyMs: number): Packet[] =>
   Array.from({ length: count }, (_, i) => ({
     atMs: i * everyMs,
@@ -154,7 +157,7 @@ export const rowsOf = (bytes: Uint8Array): WindowRow[] => {
 export const newWindows = (settings: Partial<WindowSettings> = {}): Windows =>
   createWindows({ ...WINDOW_DEFAULTS, ...settings });
 
-/** All records that the packets make, taken every `every` packets and at the end. */
+/** Returns the packets' WINDOW records, collected after every `every` packets and at the end. */
 export const windowsOf = (
   packets: readonly Packet[],
   windows: Windows = newWindows(),

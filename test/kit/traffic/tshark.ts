@@ -8,7 +8,7 @@ export const hasTshark = hasPrograms('tshark');
 
 const OUTPUT_BYTES_MAX = 256 << 20;
 
-// Datagrams as they are on the wire: no reassembly, no names.
+// Reassembly and name resolution are off, so datagrams appear as they are on the wire.
 const run = (file: string, args: readonly string[]): string => {
   const fixed = ['-r', file, '-n', '-o', 'ip.defragment:FALSE', '-o', 'ipv6.defragment:FALSE'];
   const { status, stdout, stderr } = spawnSync('tshark', [...fixed, ...args], {
