@@ -1,6 +1,5 @@
 /**
- * A file of labelled flows as the engines get it: through the reader of telemetry and the core of
- * features.
+ * Turns a labelled flow table into engine input, using telemetry's reader and the features core.
  */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';

@@ -1,6 +1,6 @@
 /**
- * Claim: which captures raise an alarm, how soon in capture time, and what the benign ones raise; each benign one a
- * second time with a SYN scan spliced into its middle.
+ * Claim: which captures raise an alarm, how soon in capture time, and which false alarms the benign
+ * ones raise. Each benign capture is run again with a SYN scan spliced into its middle.
  *
  *   node bench/detection/captures.ts [--no-ml] [part of a file name]
  */
@@ -39,7 +39,7 @@ export const packetsOf = (file: string): Packets => {
   return { count, bytes };
 };
 
-/** The packets with a SYN scan (200 ports, 50 a second) of 198.51.100.66 from the middle packet on. */
+/** Adds a SYN scan from 198.51.100.66 (200 ports, 50 a second), starting at the middle packet. */
 export const withScan = ({ count, bytes }: Packets): Packets => {
   const PORTS = 200;
   const EVERY_US = 20_000;

@@ -1,6 +1,7 @@
 /**
- * The detection chain without threads: the production cores of features, rules, math, ml and ensemble around one
- * queue. The signer is played: it publishes everything at once. What comes out depends on the input alone.
+ * The detection chain without threads: the production cores of features, rules, math, ml and
+ * ensemble share one queue. A stub signer publishes everything at once. The output is
+ * deterministic.
  */
 
 import { config as ensembleConfig } from '#actors/ensemble/config.ts';
@@ -31,12 +32,12 @@ export type Told = {
   readonly payload: AnomalyPayload;
   readonly payloadBytes: Uint8Array;
   readonly evidence: Uint8Array;
-  /** Capture time of the newest packet that had been read when it was told, us. */
+  /** Capture time of the newest packet read when the detection was reported, in microseconds. */
   readonly readUs: number;
 };
 
 export type Chain = {
-  /** Hands a batch to features and runs until nothing moves. */
+  /** Hands a batch to features, and runs until no message or io call is pending. */
   push(message: Tell, readUs: number): Promise<void>;
   readonly told: readonly Told[];
   readonly counters: ReadonlyMap<string, number>;
@@ -47,28 +48,28 @@ export type Chain = {
 export type ChainOptions = {
   /** Text of the rule table. */
   readonly rules: string;
-  /** Without it ml abstains on every batch. */
+  /** If false, ml abstains on every batch. */
   readonly ml: boolean;
-  /** Another model of the manifest than the deployed one: of those that never saw a class. */
+  /** Replaces the deployed model with one from the manifest that was trained without a class. */
   readonly model?: string | undefined;
   /** Settings of features. */
   readonly features?: { readonly [setting: string]: unknown };
   /** Settings of the ensemble. */
   readonly ensemble?: { readonly [setting: string]: unknown };
-  /** Where features keeps the relations between hosts for the next chain. Without it they are not kept. */
+  /** Where features saves host relations for the next chain. If undefined, they are not saved. */
   readonly dataDir?: string;
-  /** Sees each message to the ensemble before it does. */
+  /** Called with each message to the ensemble, before it is delivered. */
   readonly watch?: (message: Tell) => void;
 };
 
 const PRODUCER = new Uint8Array(32);
 
-/** What moves between the cores, and what came out. */
+/** The message queue between the cores, and their output. */
 type Belt = {
   readonly queue: { readonly to: string; readonly message: Tell }[];
   readonly counters: Map<string, number>;
   readonly told: Told[];
-  /** Calls of io on their way. */
+  /** The io calls in progress. */
   readonly running: Set<Promise<void>>;
   readonly steps: Map<string, Step>;
   readUs: number;
@@ -83,7 +84,7 @@ type Detection = Tell & {
   readonly evidence: Uint8Array;
 };
 
-/** The part of the signer. */
+/** Stands in for the signer: records each detection and confirms it as published. */
 const play = (belt: Belt, message: Tell): void => {
   if (message.kind === 'ended') belt.ended = true;
   if (message.kind !== 'detection') return;
@@ -126,7 +127,7 @@ const effects = (belt: Belt, name: string, commands: IoFunctions) => ({
   signal: nothing,
 });
 
-/** Puts a core on the belt and starts it; returns its state. */
+/** Connects a core to the queue, starts it, and returns its state. */
 const put = (
   belt: Belt,
   name: string,

@@ -68,7 +68,7 @@ export const mathEngine = (): Engine => {
   return { name: 'math', judge };
 };
 
-/** With a model of the manifest; those that are for evaluation only are allowed here. */
+/** Uses the named model from the manifest, which may be an evaluation-only model. */
 export const mlEngine = async (name: string): Promise<Engine> => {
   const opened = await openModel(OWN_MODELS, name, true);
   const state = mlCore.init(mlConfig.parse({ model: name, evaluation: true }));

@@ -1,9 +1,9 @@
 /**
- * Claim: what the product reports of captures and tables of flows that it has never seen.
+ * Claim: what the product reports for captures and flow tables that it has never seen.
  *
  *   npm run evaluate -- <folder or file> [-o json] [--page file] [--dates day-first|month-first] [--model name] [--home-networks list]
  *
- * The name of a file says what it holds: `<class>__anything.pcap.gz`. Nothing depends on how busy the machine is.
+ * A file's name gives its class: `<class>__anything.pcap.gz`. Machine load does not affect results.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -70,7 +70,7 @@ const main = async (): Promise<void> => {
   const features = { homeNetworks: networksIn(values['home-networks'] ?? []) };
   const input = { ml: true, model: values.model, dates, features };
   const findings = await findingsIn(folder, (text) => console.error(text), input);
-  // One file that cannot be read is not all files: it has no row, and the exit code says so.
+  // An unreadable file does not stop the run: it gets no row, and the exit code is 1.
   if (findings.failed > 0) process.exitCode = 1;
   console.log(isJson ? JSON.stringify(findings.report) : pageOf(findings.report, findings.joins));
   if (isJson && values.page === undefined) return;

@@ -1,13 +1,13 @@
 /**
- * Claim: what each engine says of the flows of Wednesday, the ml engine with models trained without
- * the class that they report (and without that day's benign flows). Run: `node
- * bench/detection/flows.ts [-o json]`.
+ * Claim: how each engine scores the Wednesday flows of CIC-IDS2017. The ml engine uses models
+ * trained without the class under test, and without that day's benign flows.
  *
- * The ensemble's rows are its votes, before incidents are put together (which asks for several flows).
+ *   node bench/detection/flows.ts [-o json]
  *
- * A flow counts for the engine that scores it. Windows have no label: they count for a class when
- * their address is an endpoint of a flow of that class and their span lies within the time of the
- * class.
+ * The ensemble's rows show its votes before grouping into incidents, which needs several flows.
+ *
+ * A flow counts for the engine that scores it. Windows have no label: one counts for a class if it
+ * overlaps the period in which its address took part in flows of that class.
  */
 import { fileURLToPath } from 'node:url';
 import { hex } from '#proto/bytes.ts';
@@ -37,7 +37,7 @@ type Tally = {
   over: number;
   overLone: number;
   threats: { [T in Threat]?: number };
-  /** Where the engine did not abstain. */
+  /** The scores of the subjects on which the engine did not abstain. */
   scores: number[];
 };
 

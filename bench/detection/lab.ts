@@ -1,19 +1,24 @@
 /**
- * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
- * is right.
+ * Claim: how often each of the lab's attacks is detected, how soon after its first packet, and how
+ * often an incident is correct.
  *
  *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--coverage] [--busy visits] [--hosts count] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--timeouts kind] [--zeek | --eve | --suricata] [part of a name ...]
  *
- * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
- * `--coverage` adds the floods that last or change, and for each flood how much of it the policies apply to.
- * `--busy`: the target is a web server with so many visits a second, of about 30 packets each.
- * `--hosts`: so many other clients are active. Only the first 30 seconds of an attack are judged.
- * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, resends-1, resends-3, behind-nat, twice or four-times. `--router`: as the flows
- * that a router exports; the times are then those of the flows' first packets, without the router's delay.
- * `--sampling`: of a router that looks at one packet of so many. `--quirk`: of one that tells each flow twice, has no-flags, zero-flags or first-flags,
- * or is the nat and does not say so; or of two-routers on one path, or on two-ways. `--timeouts`: of one that tells silent flows late: idle-30,
- * idle-60, or as fprobe or softflowd do by default. `--zeek`, `--eve`: as the logs that a model of Zeek or Suricata writes. `--suricata`: as
- * the log of that program itself, which has to be installed.
+ * `--first` sets the number of the first variant, to get unseen seeds.
+ * `--all` lists each variant that was missed or had a false incident.
+ * `--coverage` adds long and changing floods, and shows how much of each flood the policies cover.
+ * `--busy` makes the target a web server with this many visits a second, of about 30 packets each.
+ * `--hosts` adds this many active clients. Only the first 30 seconds of the scene are judged.
+ * `--mirror` simulates a faulty mirror port: in, out, loses-5, loses-25, resends-1, resends-3,
+ * behind-nat, twice or four-times.
+ * `--router` uses a router's flow export. Times are then those of the flows' first packets, without
+ * the export delay.
+ * `--sampling` makes the router sample 1 in N packets.
+ * `--quirk` changes the export: twice (duplicate records), no-flags, zero-flags, first-flags, nat
+ * (undeclared NAT), two-routers (on one path) or two-ways (asymmetric routing).
+ * `--timeouts` exports idle flows late: idle-30, idle-60, or the defaults of fprobe or softflowd.
+ * `--zeek` and `--eve` use simulated Zeek and Suricata logs.
+ * `--suricata` uses the log of the real Suricata, which must be installed.
  */
 import { parseArgs } from 'node:util';
 import { atBusyServer } from '#test/lab/busy-server.ts';
@@ -59,7 +64,7 @@ const rowOf = (scenario: Scenario, judged: readonly Judged[]): string[] => {
     incidents.some((one) => isRight(scenario, one) && one.action === 'drop'),
   );
   const times = right.flatMap(({ rightS }) => rightS ?? []);
-  // Of ordinary traffic it is told how much there was.
+  // For benign traffic, the table shows its duration instead of a detection rate.
   const hours = judged.reduce((sum, one) => sum + one.hours, 0);
   const found = isAttack ? percent(right.length, judged.length) : `${hours.toFixed(1)} hours`;
   const cells = [scenario.class, scenario.name, String(judged.length), found];
@@ -80,7 +85,7 @@ const coverageCells = (covered: readonly Coverage[]): string[] => {
   return [percent(sum, shares.length), percent(Math.min(...shares), 1), String(gapS)];
 };
 
-/** What the allowance of a scenario has changed, in all its variants; nothing where it has none. */
+/** Summarises the effect of a scenario's allowance over all variants. Empty if it has none. */
 const allowanceLines = async ({ name }: Scenario, judged: readonly Judged[]): Promise<string[]> => {
   const courses: Course[] = [];
   for (const { told, allowed } of judged) {
@@ -137,7 +142,7 @@ const timeoutsOf = ({ timeouts }: Values): Timeouts | undefined => {
   throw new Error(`--timeouts takes one of ${Object.keys(TIMEOUTS).join(', ')}`);
 };
 
-/** The scenario as the sensor of the command line gets it. */
+/** Applies the command line's sensor options to the scenario. */
 const sensed = (values: Values, scenario: Scenario): Scenario => {
   const { mirror, router, zeek, eve, suricata, quirk } = values;
   if (mirror !== undefined && !isMirrorFault(mirror)) {
@@ -209,7 +214,7 @@ const main = async (): Promise<void> => {
       const isOdd = isMissed || one.incidents.some((incident) => !isRight(scenario, incident));
       if (values.all && isOdd) console.error(`${scenario.name} ${variant}: ${words(one)}`);
     }
-    // Each line as soon as it is known: all of them take minutes.
+    // Print each row as soon as it is ready, because a full run takes minutes.
     const cells = [...rowOf(scenario, judged), ...(values.coverage ? coverageCells(covered) : [])];
     console.log(`| ${cells.join(' | ')} |`);
     allowances.push(...(await allowanceLines(scenario, judged)));

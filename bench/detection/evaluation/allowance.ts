@@ -1,6 +1,7 @@
 /**
- * What becomes of a host that a person allows. Detectors know no allowances, so their reports go on through the execution
- * of a new chain and through an agent that touches no firewall, all by the clock of the traffic.
+ * Measures what happens to a host that an operator allows. Detectors do not know about allowances,
+ * so their reports are executed on a new blockchain and passed to an agent with a no-op firewall,
+ * all in capture time.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,12 +18,12 @@ import { anomalyTx, policyTx } from '#test/kit/chain/messages.ts';
 import type { Allowed } from '#test/lab/allowed-scanner.ts';
 import type { Told } from '../chain.ts';
 
-/** As long as the command lasts that `judge ... expected` offers. */
+/** The duration in the allow command that `judge ... expected` suggests. */
 const WEEK_S = 604_800;
 const ENFORCER_SEED = 13;
 const POLICIES_MAX = 1_000;
 
-/** Incidents of the host, and those of them during which a drop or a rate limit was in force against it. */
+/** How many incidents the host had, and in how many it was under a drop or a rate limit. */
 export type Counts = { readonly reported: number; readonly blocked: number };
 
 export type Course = {
@@ -34,7 +35,7 @@ export type Course = {
 
 type Site = { readonly chain: TestChain; readonly agent: Agent };
 
-/** One block, whose time is that of the agent from then on. */
+/** Commits `tx` in a new block. The agent's clock advances to the block's time. */
 const commit = async ({ chain, agent }: Site, tx: Transaction, atMs: number): Promise<void> => {
   const draft = { timeMs: Math.max(atMs, chain.head.header.timeMs + 1) };
   const { version, refused } = buildOn(chain, chain.head, [tx], draft);
@@ -67,7 +68,7 @@ const countsOf = async (site: Site, told: readonly Told[], address: string): Pro
   return { reported: reported.size, blocked: blocked.size };
 };
 
-/** `word`: what the person gives to `decisions allow`. */
+/** `word` is the operator's argument to `decisions allow`. */
 export const courseOf = async (
   told: readonly Told[],
   { address, atUs }: Allowed,

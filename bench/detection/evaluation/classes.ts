@@ -1,4 +1,4 @@
-/** What the name of a class says: which threats are the right answer to it. */
+/** Maps a class name to the threats that count as correct detections of it. */
 import type { Threat } from '#proto/threats.ts';
 
 /** `undefined`: nobody knows whether an alarm would be right. An empty list: every alarm is false. */
@@ -17,8 +17,8 @@ const means = (words: string, expected: Expected): Meaning => ({
 const ORDINARY = means('normal(?:traffic)? background ordinary', []);
 
 /**
- * The first line of which a name has a whole word decides. Words that name an attack stand above those that only hint
- * at one: `c2_slow` is malware, `http_slow` is not.
+ * The first entry that matches a whole word of the name wins. Words that name an attack come before
+ * those that only hint at one: `c2_slow` is malware, `http_slow` is not.
  */
 const MEANINGS: readonly Meaning[] = [
   means('attempted crawl(?:er|ing)? unlabell?ed unknown mixed', undefined),
@@ -47,10 +47,13 @@ const MEANINGS: readonly Meaning[] = [
 const FLOOD_LABELS = /^(?:LDAP|MSSQL|NetBIOS|Portmap|TFTP|UDP|UDP-lag|UDPLag)$/;
 
 const NAME_MAX = 200;
-/** DrDoS falls into three parts by its capitals. */
+/** A word can span this many parts: splitting `DrDoS` at its capitals gives three. */
 const PARTS_MAX = 3;
 
-/** Of `PortScan2`: port, portscan, portscan2, scan, scan2 and 2. Letters of one case are never taken apart. */
+/**
+ * Splits at capitals and digits only, and also joins adjacent parts: `PortScan2` gives port,
+ * portscan, portscan2, scan, scan2 and 2.
+ */
 const wordsIn = (token: string): string[] => {
   const parts = token.match(/\p{Lu}+(?!\p{Ll})|\p{Lu}?\p{Ll}+|\p{N}+/gu) ?? [];
   const runs = parts.flatMap((_, from) =>
@@ -77,10 +80,10 @@ const meaningOf = (name: string): { readonly expected: Expected } | undefined =>
 
 export const expectedOf = (name: string): Expected => meaningOf(name)?.expected;
 
-/** Whether any word of the name is understood. `mixed` is, although it does not say what is right. */
+/** Whether any word of the name is recognised. `mixed` is, although it has no expected result. */
 export const isKnown = (name: string): boolean => meaningOf(name) !== undefined;
 
-/** What stands in the column of labels where nobody has labelled: nothing, or what CICFlowMeter writes there. */
+/** Whether a label means "unlabelled": empty, null-like, or CICFlowMeter's placeholder. */
 export const isPlaceholder = (label: string): boolean =>
   /^(?:needmanuallabel|nolabel|na|nan|null|)$/.test(label.toLowerCase().replace(/[\s_/?-]/g, ''));
 
@@ -88,8 +91,8 @@ const ownClassOf = (name: string): string =>
   name.includes('__') ? name.slice(0, name.indexOf('__')) : name.replace(/\..*$/s, '');
 
 /**
- * `port_scan__ndpi__synscan.pcap.gz` is of the class `port_scan`. A name without `__` is of the class of the nearest
- * folder that is named after one, as in `port_scan/1.pcap`, or else its own class.
+ * `port_scan__ndpi__synscan.pcap.gz` has the class `port_scan`. A file without `__` takes the class
+ * of the nearest folder named after one, as in `port_scan/1.pcap`, or else its own base name.
  */
 export const classOf = (file: string): string => {
   const [name = file, ...folders] = file.split('/').reverse();

@@ -1,9 +1,12 @@
-/** How long traffic lasted by its own clock. Recordings that were put together from several have years between them. */
+/** Measures the duration of traffic by its timestamps. Merged captures can have gaps of years. */
 
-/** A longer silence is not time in which anything was watched. */
+/** Longer gaps do not count as observed time. */
 const SILENCE_MAX_US = 600e6;
 
-/** Logs tell a flow up to a quarter of an hour late, and its time has been counted by then. */
+/**
+ * Smaller steps back are ignored: logs report a flow up to 15 minutes late, when its time has
+ * already been counted.
+ */
 const BACK_MAX_US = 1_200e6;
 
 export type Clock = { newestUs: number; watchedUs: number };

@@ -1,6 +1,7 @@
 /**
- * How much of an attack its policies apply to. The detector's reports are executed on a new chain, by the clock of the traffic, and
- * each packet of the attack is held against the firewall rules that are in force when it arrives.
+ * Measures how much of an attack its policies cover. The detector's reports are executed on a new
+ * blockchain in capture time, and each attack packet is checked against the firewall rules in force
+ * when it arrives.
  */
 import {
   addressText,
@@ -64,7 +65,7 @@ const appliesTo = (packet: LabPacket, rule: RuleInForce): boolean => {
 export type Coverage = {
   /** Share 0..1 of the attack's packets to which a rule applied. */
   readonly share: number;
-  /** The most seconds in a row in each of which a tenth of the attack or more met no rule. */
+  /** The longest run of seconds in each of which at least 10% of the attack matched no rule. */
   readonly gapS: number;
 };
 

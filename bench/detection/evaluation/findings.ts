@@ -1,4 +1,4 @@
-/** Everything that an evaluation of a folder has to tell: the figures, and what a reader has to know to trust them. */
+/** The result of evaluating a folder: the figures, and the warnings needed to interpret them. */
 import { byName } from '#actors/telemetry/files.ts';
 import { plain } from '#proto/text.ts';
 import { isKnown } from './classes.ts';
@@ -10,16 +10,16 @@ export type Findings = {
   readonly report: Report;
   /** A line for each recording that was put together from several files. */
   readonly joins: readonly string[];
-  /** The other lines that were said: what was left out, damaged or not understood. */
+  /** Warnings about input that was skipped, damaged or not understood. */
   readonly notes: readonly string[];
-  /** Files that looked right and could not be judged. */
+  /** The number of files that were recognised but could not be evaluated. */
   readonly failed: number;
 };
 
 const LINE_MAX = 2_000;
 const NAMES_SHOWN = 12;
 
-/** The first ones and the last. */
+/** Joins names with commas. A long list is shortened to its first names and its last. */
 const listed = (names: readonly string[]): string =>
   names.length <= NAMES_SHOWN
     ? names.join(', ')

@@ -1,6 +1,6 @@
 /**
- * What became of each flow of a table: accused, cleared, or not judged at all. A flow is accused when the engines' vote on
- * it passes, or when an incident names its source, and its target, while it lasted.
+ * The outcome for each flow of a table: accused, cleared, or not judged. A flow is accused if the
+ * engines' vote on it passes, or if an incident covers it (see `isNamed`).
  */
 import { config as ensembleConfig } from '#actors/ensemble/config.ts';
 import { ENGINES, type Engine } from '#actors/ensemble/protocol.ts';
@@ -91,10 +91,10 @@ export const flowVotes = (): FlowVotes => {
   return { watch, votes };
 };
 
-/** What the first policy against an address lasts: for so long everything of it is held against it. */
+/** The TTL of an address's first policy. Flows up to this long after an incident count too. */
 const IN_FORCE_MS = defaultParameters.ttlLadderS[0]! * 1000;
 
-/** Whether an incident with a name points at who sent the flow. */
+/** Whether an incident names the flow's source (and target, if it has one) at the flow's time. */
 export const isNamed = (flow: FlowVote, incidents: readonly Sighted[]): boolean =>
   incidents.some(
     ({ source, target, fromMs, toMs }) =>

@@ -1,4 +1,4 @@
-/** What a folder and the folders in it have to be judged, with a word on everything else in them. */
+/** Finds the captures and flow tables in a folder tree, and says why other files are skipped. */
 import { realpathSync } from 'node:fs';
 import path from 'node:path';
 import { type Listing, type SourceFile, sourceFiles } from '#actors/telemetry/files.ts';
@@ -17,12 +17,12 @@ type Kind = FileSource['kind'];
 /** Files of one folder that may be pieces of one recording, in their order. */
 export type Queue = {
   readonly kind: Kind;
-  /** The path of their folder within the one that was given. */
+  /** Their folder, relative to the folder being evaluated. */
   readonly within: string;
   readonly files: readonly InputFile[];
 };
 
-/** Tells what a user should know of a file that is left out, or read all the same. */
+/** Warns the user about a file that is skipped, or read despite a problem. */
 export type Say = (text: string) => void;
 
 const DEPTH_MAX = 8;
@@ -31,7 +31,10 @@ const CAPTURE_NAME = /\.p?cap/i;
 
 type Sorted = { readonly kind: Kind; readonly file: InputFile };
 
-/** The content decides. Of a pipe or of xz, which cannot be looked at and pass as both, the name does. */
+/**
+ * Tells captures from tables by content. Pipes and xz files cannot be inspected and pass as both,
+ * so their name decides.
+ */
 const sorted = (file: SourceFile): Result<Sorted, string> => {
   const [capture, table] = [look('pcap', file), look('flows', file)];
   if (table.ok && (!capture.ok || TABLE_NAME.test(file.name))) {
@@ -42,7 +45,10 @@ const sorted = (file: SourceFile): Result<Sorted, string> => {
   return err(`${file.path} ${isMeantAsTable && !table.ok ? table.error : capture.error}`);
 };
 
-/** Each family has a queue of its own, so that another capture of the same hour does not cut a recording in two. */
+/**
+ * Each family of file names gets its own queue, so that an unrelated capture from the same hour
+ * does not split a recording.
+ */
 const queuesOf = (found: readonly Sorted[], within: string): Queue[] => {
   const families = Map.groupBy(found, ({ kind, file: { name } }) => {
     const named = name.includes('__') ? name.split('__')[0] : '';
@@ -60,7 +66,7 @@ type Walk = { readonly queues: Queue[]; readonly leftOut: string[]; readonly see
 const visit = (walk: Walk, listing: Listing, within: readonly string[]): void => {
   const found: Sorted[] = [];
   for (const file of listing.files) {
-    // Nobody may ever write into a pipe that lies about in a subfolder.
+    // A stray pipe in a subfolder may never get a writer, so reading it could hang.
     const one = file.isPipe && within.length > 0 ? err(`${file.path} is a pipe`) : sorted(file);
     if (one.ok) found.push(one.value);
     else walk.leftOut.push(one.error);

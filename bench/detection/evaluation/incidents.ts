@@ -1,4 +1,4 @@
-/** Incidents as somebody sees them from outside: who is accused of what, and what a firewall would do. */
+/** Incidents as a user sees them: who is accused of what, and what a firewall would do. */
 import { crypto } from '#native/crypto.ts';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { defaultNeverBlock, defaultParameters } from '#proto/genesis.ts';
@@ -11,23 +11,23 @@ export type Action = 'drop' | 'rate_limit' | 'none';
 
 export type Incident = {
   readonly threat: Threat;
-  /** '' where there are many. */
+  /** Empty if there are many sources. */
   readonly source: string;
   readonly target: string;
   readonly confidence: number;
   /** An attacker could have chosen the source address. */
   readonly spoofable: boolean;
-  /** The hardest that validators derive from any of its tellings, by the parameters of a new chain. */
+  /** The strictest action that validators derive from its reports, with default parameters. */
   readonly action: Action;
-  /** Traffic from the first packet to the one with which it was told, s. As in `hours`, long silences do not count. */
+  /** Seconds of traffic from the first packet to the first report. Long gaps do not count. */
   readonly firstAlertS: number;
 };
 
-/** With the time that it covers, capture time, ms. */
+/** An incident with the period that it covers, in milliseconds of capture time. */
 export type Sighted = Incident & {
   readonly fromMs: number;
   readonly toMs: number;
-  /** Up to where the source had been read when it was told first, us. */
+  /** The capture time read up to when the incident was first reported, in microseconds. */
   readonly alertUs: number;
 };
 
@@ -49,8 +49,8 @@ const harder = (a: Action, b: Action): Action =>
 const seconds = (us: number): number => Math.max(0, Math.round(us / 1000) / 1000);
 
 /**
- * One for each first telling; what is told later of the same attack only hardens it. `watchedUs` has, for each telling,
- * how much traffic had been watched by then.
+ * Groups reports into incidents. Follow-up reports can only escalate or extend an incident.
+ * `watchedUs` gives, for each report, the duration of traffic observed by then.
  */
 export const incidentsOf = (
   told: readonly Told[],

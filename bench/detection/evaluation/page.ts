@@ -1,4 +1,4 @@
-/** The report as text for a terminal. Names and labels are text of users, and steer nothing in it. */
+/** The report as terminal text. Names and labels are untrusted input, so they are sanitised. */
 import { plain } from '#proto/text.ts';
 import { markdown } from '../../kit/markdown.ts';
 import { expectedOf } from './classes.ts';
@@ -8,7 +8,7 @@ import { type Calibration, type CaptureFigures, isRight, type Report } from './s
 export const percent = (share: number | null): string =>
   share === null ? '-' : `${Number((100 * share).toFixed(1))} %`;
 
-/** Rows of a plot: a column that was mistaken for labels may have thousands of values. */
+/** Limits a plot's rows, because a column mistaken for labels may have thousands of values. */
 export const PLOTTED_MAX = 100;
 
 const INCIDENTS_SHOWN = 3;
@@ -22,7 +22,7 @@ const cell = ({ incidents }: CaptureFigures): string => {
   return [...lines, ...(more > 0 ? [`and ${more} more`] : [])].join('; ') || '-';
 };
 
-/** What ordinary traffic cost: the figure that decides whether somebody keeps the product running. */
+/** Summarises false alarms on benign traffic, which decide whether users keep the product on. */
 export const falseAlarms = ({ captures }: Report): string => {
   const ordinary = captures.filter((one) => expectedOf(one.class)?.length === 0);
   if (ordinary.length === 0) return 'No capture of ordinary traffic alone.';
@@ -40,12 +40,12 @@ export const calibrationTable = (calibration: readonly Calibration[]): string =>
 
 export type AlertTimes = {
   readonly class: string;
-  /** Of each file with an incident by a right name: when the first one came, ascending. */
+  /** The time to the first correct incident in each file that has one, in ascending order. */
   readonly seconds: readonly number[];
   readonly files: number;
 };
 
-/** For each class of attack that files are named after. */
+/** Returns the alert times for each attack class among the files. */
 export const alertTimesOf = ({ captures }: Report): AlertTimes[] =>
   [...Map.groupBy(captures, (one) => one.class)].flatMap(([name, files]) => {
     const expected = expectedOf(name);
@@ -61,7 +61,7 @@ export const alertTimesOf = ({ captures }: Report): AlertTimes[] =>
 const BAR_WIDTH = 20;
 const NAME_MAX = 26;
 
-/** A share above nothing is never an empty bar, and one below all never a full one. */
+/** The bar is empty only for a share of exactly 0, and full only for exactly 1. */
 const bar = (share: number | null): string => {
   if (share === null) return `${' '.repeat(BAR_WIDTH)} ${'-'.padStart(6)}`;
   const between = Math.min(BAR_WIDTH - 1, Math.max(1, Math.round(share * BAR_WIDTH)));
@@ -69,7 +69,7 @@ const bar = (share: number | null): string => {
   return `${'█'.repeat(filled).padEnd(BAR_WIDTH, '·')} ${percent(share).padStart(6)}`;
 };
 
-/** Columns that are as wide as their widest cell, indented as Markdown wants text that keeps its shape. */
+/** Pads each column to its widest cell, and indents the rows as a Markdown code block. */
 const aligned = (rows: readonly (readonly string[])[]): string => {
   const widths = rows[0]!.map((_, k) => Math.max(...rows.map((row) => row[k]!.length)));
   return rows

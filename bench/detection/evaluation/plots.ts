@@ -1,15 +1,15 @@
-/** The plots of a report as SVG. Their colours are classes that the page defines. */
+/** The plots of a report as SVG. Their colours come from CSS classes that the page defines. */
 import { plain } from '#proto/text.ts';
 import { type AlertTimes, PLOTTED_MAX, percent } from './page.ts';
 import type { Calibration, ClassFigures } from './score.ts';
 
-/** Text of users as text of HTML and SVG. */
+/** Escapes untrusted text for HTML and SVG. */
 export const escaped = (text: string, max?: number): string =>
   plain(text, max).replace(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
 
 const WIDTH = 960;
 const ROW = 24;
-/** Names of classes end here. */
+/** The x coordinate at which class names are right-aligned. */
 const NAMES_X = 220;
 const NAME_MAX = 26;
 const SHARES = [0, 0.25, 0.5, 0.75, 1];
@@ -30,7 +30,7 @@ const line = (x1: number, y1: number, x2: number, y2: number, kind = 'grid'): st
 const dot = (x: number, y: number, title: string): string =>
   `<circle class="good" cx="${at(x)}" cy="${at(y)}" r="5"><title>${escaped(title)}</title></circle>`;
 
-/** The middle of a row; the one above the first has the heads. */
+/** The y coordinate of a row's centre. Row -1 holds the headings. */
 const rowY = (row: number): number => (row + 1.5) * ROW;
 
 const nameAt = (row: number, name: string): string =>
@@ -69,7 +69,7 @@ const SIDE = 360;
 const LEFT = 70;
 const TOP = 20;
 
-/** High confidences lie close together, so their figures stand in a column beside the plot, each tied to its dot. */
+/** High confidences lie close together, so labels go beside the plot, with a line to each dot. */
 export const calibrationPlot = (calibration: readonly Calibration[]): string => {
   const x = (share: number): number => LEFT + share * SIDE;
   const y = (share: number): number => TOP + (1 - share) * SIDE;
@@ -92,7 +92,7 @@ export const calibrationPlot = (calibration: readonly Calibration[]): string => 
   ]);
 };
 
-/** A live source hands out its packets every 0.1 s, so nothing is told apart below that. */
+/** A live source delivers packets every 0.1 s, so shorter times cannot be distinguished. */
 const SOONEST_S = 0.1;
 const AXIS = { x: 245, width: 560 };
 

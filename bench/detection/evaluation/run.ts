@@ -1,4 +1,4 @@
-/** One file through the product's own path, from its bytes to incidents, by the clock of its traffic. */
+/** Runs a file through the product's detection chain, from bytes to incidents, in capture time. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -21,23 +21,23 @@ const RULES = readFileSync(
   fileURLToPath(new URL('../../../config/rules.yaml', import.meta.url)),
   'utf8',
 );
-/** A live source hands out what it has after so long (`telemetry.batchDelayMs`). */
+/** A live source delivers a partial batch after this delay (`telemetry.batchDelayMs`). */
 const BATCH_US = 100_000;
 const BATCH_MAX = 1_000;
 
 export type Run = {
   readonly hours: number;
   readonly incidents: readonly Sighted[];
-  /** Of a table, one for each row; of a capture none. */
+  /** One vote per row of a flow table. Empty for a capture. */
   readonly flows: readonly FlowVote[];
   readonly labels: readonly string[];
-  /** Share 0..1 of the flows on which `ml` said nothing; undefined without flows. */
+  /** Share 0..1 of the flows on which `ml` abstained; undefined without flows. */
   readonly abstained: number | undefined;
 };
 
 type Input = Omit<ChainOptions, 'rules' | 'watch'>;
 
-/** Where the packets that a live source would hand out together end. */
+/** Returns the exclusive end of the batch that a live source would deliver, starting at `from`. */
 const endOfBatch = (view: DataView, from: number, count: number): number => {
   const beganUs = PACKET.get.timeUs(view, from);
   let to = from + 1;
@@ -76,7 +76,7 @@ const messagesOf = function* (
 
 export type Steps = AsyncIterable<Step> | Iterable<Step>;
 
-/** `labels` grows while the steps of a table are read. Without it, only incidents are wanted, and no vote on each row. */
+/** `labels` is filled while a table is read. If it is omitted, no per-row votes are collected. */
 export const judge = async (
   steps: Steps,
   input: Input,
@@ -117,16 +117,19 @@ export const judge = async (
 };
 
 export type Judging = Input & {
-  /** What 5/7/2017 is in tables that do not tell. */
+  /** How to read a date like 5/7/2017 if the table leaves the order ambiguous. */
   readonly dates?: DateOrder | undefined;
 };
 
-/** The lab cuts off only filler, which would make its captures thirty times as large. */
+/**
+ * This warning is suppressed for lab captures. They omit only filler, which would make them thirty
+ * times as large.
+ */
 const LAB_SNAPPED = /__lab-[^/]*\.pcap: \d+ of \d+ packets are cut off after /;
 
 /**
- * Judges the first file, with the further pieces of its recording, if it was cut into some, and says how many files that
- * were. Throws where nothing in it can be used.
+ * Evaluates the first file and any that continue its recording, and returns the run with the number
+ * of files read. Throws if the recording has no usable data.
  */
 const runNext = async (
   { kind, files }: Queue,
@@ -138,7 +141,7 @@ const runNext = async (
   const labels: string[] = [];
   const report: Reporter = {
     emit: () => undefined,
-    // Lines with fields are examples; one without them sums them up.
+    // Warnings with fields are single examples. Only the summary, which has none, is shown.
     log: (level, text, fields) =>
       level === 'warn' && fields === undefined && !LAB_SNAPPED.test(text) ? say(text) : undefined,
   };
@@ -170,7 +173,7 @@ export type Found = {
   readonly run: Run | Error;
 };
 
-/** Each recording and table of a folder and of those in it, or the one file. Throws where there is neither. */
+/** Evaluates each recording and table in a folder tree, or one file. Throws if there are none. */
 export async function* runsIn(
   folder: string,
   say: Say,

@@ -1,4 +1,4 @@
-/** From runs to figures: by class, and how often a confidence is right. */
+/** Computes the figures of a report from runs: rates per class, and confidence calibration. */
 import { classOf, type Expected, expectedOf, isPlaceholder } from './classes.ts';
 import { type FlowVote, isNamed } from './flow-votes.ts';
 import type { Incident, Sighted } from './incidents.ts';
@@ -7,7 +7,7 @@ import type { Run } from './run.ts';
 export type CaptureFigures = {
   readonly file: string;
   readonly class: string;
-  /** Of traffic, by its own clock. */
+  /** The duration of the traffic, by its timestamps. */
   readonly hours: number;
   readonly incidents: readonly Incident[];
 };
@@ -17,15 +17,21 @@ export type ClassFigures = {
   /** What was counted: whole captures, or the labelled flows of tables. */
   readonly of: 'captures' | 'flows';
   readonly n: number;
-  /** Share reported by a right name; null for a class that is no attack. */
+  /**
+   * Share of captures reported with an expected threat, or of flows accused of any threat. Null
+   * unless the class is an attack.
+   */
   readonly tpr: number | null;
-  /** Share with a report by a wrong name, which for a class that is no attack is any; null where nobody knows. */
+  /**
+   * Share of captures with an unexpected threat (for a benign class, any), or of benign flows that
+   * were accused. Always 0 for attack flows, and null if the class has no expected result.
+   */
   readonly fpr: number | null;
-  /** Share of the flows on which the trained model said nothing. */
+  /** Share of flows on which the model abstained (captures), or all engines did (tables). */
   readonly abstain: number | null;
 };
 
-/** `right`: share of the incidents of about this confidence that were. */
+/** One confidence bin. `right` is the share of its `n` incidents that were correct. */
 export type Calibration = {
   readonly confidence: number;
   readonly right: number;
@@ -63,7 +69,7 @@ const captureSubject = ({ file, run }: FileRun): Subject => {
   };
 };
 
-/** The class of each flow of a table. Rows without a label, or with a mere placeholder, are of the class of their file. */
+/** Gives each flow's class. Rows with no label, or a placeholder, take the class of their file. */
 const classesOf = ({ file, run }: FileRun) => {
   const labelled = (name: string) => ({ name, expected: expectedOf(name) });
   const ofFile = labelled(classOf(file));
@@ -102,8 +108,8 @@ const classFigures = (subjects: readonly Subject[]): ClassFigures[] =>
   });
 
 /**
- * In a table the flows tell who attacked whom; in a capture its class tells what it holds. Undefined where nobody knows:
- * the class of the capture, or of all the flows that the incident is about, says nothing.
+ * Decides whether an incident is correct, by the labels of its flows in a table or by the class of
+ * a capture. Gives undefined if none of these has an expected result.
  */
 const verdictsOn = (one: FileRun): ((incident: Sighted) => boolean | undefined) => {
   const { flows } = one.run;
@@ -127,10 +133,10 @@ const verdictsOn = (one: FileRun): ((incident: Sighted) => boolean | undefined) 
   };
 };
 
-/** Lower ends of the classes of confidence. */
+/** The lower bounds of the confidence bins. */
 const STEPS = [0, 0.7, 0.75, 0.8, 0.85, 0.9, 0.95, 0.99];
 
-/** Of one incident. */
+/** An incident's confidence, and whether it was correct. */
 export type Outcome = { readonly confidence: number; readonly right: boolean };
 
 export const calibrationOf = (judged: readonly Outcome[]): Calibration[] =>

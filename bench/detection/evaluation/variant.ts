@@ -1,4 +1,4 @@
-/** One variant of a scenario of the lab, judged by the product's own path. */
+/** Runs one variant of a lab scenario through the product's detection chain. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -28,7 +28,7 @@ import { judge, type Steps } from './run.ts';
 export type Judged = {
   readonly hours: number;
   readonly incidents: readonly Sighted[];
-  /** From the first packet of the attack to the first incident with a right name, s. */
+  /** Seconds from the attack's first packet to the first incident with an expected threat. */
   readonly rightS: number | undefined;
   readonly told: readonly Told[];
   readonly allowed: Allowed | undefined;
@@ -49,12 +49,12 @@ const stepsOf = function* (heard: readonly LabPacket[]): Generator<Step, void, v
   yield { batch: packets(batch?.bytes ?? new Uint8Array(0), batch?.count ?? 0), fileEnd: true };
 };
 
-/** As the collector of a node has it by default. */
+/** The default time for which a node's collector holds flow records. */
 const WAIT_S = 20;
 
 const PRELUDE_S = 480;
 
-/** One answered question a second before the packets, from which the collector learns how late a router tells. */
+/** Warm-up traffic of one DNS exchange a second, so that the collector learns the export delay. */
 const preludeOf = (packets: readonly LabPacket[]): readonly LabPacket[] => {
   const beganUs = packets.reduce((first, { timeUs }) => Math.min(first, timeUs), Infinity);
   const [client, server] = [address('192.168.250.2'), address('192.168.250.1')];
@@ -70,7 +70,10 @@ const preludeOf = (packets: readonly LabPacket[]): readonly LabPacket[] => {
   }).flat();
 };
 
-/** Through the collector, second by second. It has heard this router before, and knows whether it can be trusted with both directions. */
+/**
+ * Feeds the router's records to the collector, second by second. The collector starts out knowing
+ * whether the router exports both directions, as if it had seen it before.
+ */
 const exportedSteps = function* (
   packets: readonly LabPacket[],
   { sampling = 1, quirk, timeouts }: Scenario,
@@ -98,7 +101,7 @@ const exportedSteps = function* (
     for (; next < exported.length && exported[next]!.atUs <= nowUs; next += 1) {
       const { record, isOfSecond } = exported[next]!;
       const fate = waiting.put(record, routers[Number(isOfSecond === true)]!);
-      // Connections that nobody has closed stay with some routers for longer than anything waits for them.
+      // Late records are expected with long timeouts: unclosed connections outlast any wait.
       if ((fate === 'late' && timeouts === undefined) || fate === 'full')
         throw new Error(`a flow of the lab's router is not taken: ${fate}`);
     }
@@ -119,7 +122,7 @@ const LOGS = {
   suricata: (packets: readonly LabPacket[]) => suricataLogOf(wholeCaptureOf(packets)),
 } as const;
 
-/** Through the reader of logs, with its default settings. */
+/** Writes the packets as logs, and reads those with the log reader's default settings. */
 const loggedSteps = async function* (
   writer: keyof typeof LOGS,
   packets: readonly LabPacket[],
@@ -153,7 +156,7 @@ export const stepsTo = (
   if (toldBy === undefined) return stepsOf(packets);
   const routed = packets.filter((packet) => !isArp(packet));
   if (toldBy === 'router') return exportedSteps(routed, scenario, oneWay);
-  // An empty log is refused.
+  // The log reader rejects an empty log, so an empty capture is used instead.
   return routed.length > 0 ? loggedSteps(toldBy, routed) : stepsOf([]);
 };
 
