@@ -57,7 +57,7 @@ export const madeUpReports = (scene: Scene): void => {
   const { rng, outside, beganUs } = scene;
   const [client, server, port] = [victimOf(scene), outside(), portOf(rng)];
   const host = rng.unit() < 0.5 ? dotted(server) : `${jumble(rng, 8)}.example`;
-  for (let i = 0, atUs = beganUs + 9e6; i < rng.between(2, 9); i += 1) {
+  for (let i = 0, atUs = beganUs + 9e6, count = rng.between(2, 9); i < count; i += 1) {
     const path = `/${jumble(rng, rng.between(9, 20))}/${rng.pick(WORDS)}.php`;
     const asked = { method: 'POST', path, host, bytes: rng.between(300, 1_400) };
     fetch(scene, { client, server, port, atUs }, asked, rng.between(200, 90_000));
@@ -71,7 +71,7 @@ export const blindReports = (scene: Scene): void => {
   const ends = { client: victimOf(scene), server: outside(), port: rng.pick([80, 80, 8080]) };
   const page = `/${rng.pick(WORDS)}/${rng.pick(['gate', 'index', 'forum', 'fre'])}`;
   const path = `${page}.${rng.pick(['php', 'asp', 'jsp'])}`;
-  for (let i = 0, atUs = beganUs + 9e6; i < rng.between(6, 20); i += 1) {
+  for (let i = 0, atUs = beganUs + 9e6, count = rng.between(6, 20); i < count; i += 1) {
     const asked = { method: 'POST', path, host: 'shop.example', bytes: rng.between(150, 1_400) };
     fetch(scene, { ...ends, atUs }, asked, rng.between(20, 9_000));
     atUs += spread(rng, 2, 300) * 1e6;

@@ -60,7 +60,7 @@ export const backup: Habit = (scene, atUs) => {
   const { rng, inside } = scene;
   const port = scene.rng.pick([22, 445, 873, 10_000]);
   const client = anyOf(scene);
-  for (let i = 0; i < rng.between(5, 25); i += 1) {
+  for (let i = 0, count = rng.between(5, 25); i < count; i += 1) {
     const line = talk(scene, {
       client,
       server: inside(5),
@@ -83,7 +83,7 @@ export const mail: Habit = (scene, atUs) => {
   const { rng, inside, outside } = scene;
   const isOutgoing = rng.unit() < 0.5;
   const relay = outside();
-  for (let i = 0; i < rng.between(3, 30); i += 1) {
+  for (let i = 0, count = rng.between(3, 30); i < count; i += 1) {
     const [client, server] = isOutgoing
       ? [inside(6), rng.unit() < 0.5 ? relay : outside()]
       : [rng.unit() < 0.5 ? relay : outside(), inside(6)];
@@ -105,7 +105,7 @@ export const mail: Habit = (scene, atUs) => {
 export const mailbox: Habit = (scene, atUs) => {
   const { rng, inside } = scene;
   const client = anyOf(scene);
-  for (let i = 0; i < rng.between(1, 5); i += 1) {
+  for (let i = 0, count = rng.between(1, 5); i < count; i += 1) {
     const line = talk(scene, { client, server: inside(6), port: 143, atUs: atUs + i * 300_000 });
     line.open();
     line.say('server', 70, '* OK IMAP4');
@@ -121,7 +121,7 @@ export const mailbox: Habit = (scene, atUs) => {
 export const mistyped: Habit = (scene, atUs) => {
   const { rng, inside } = scene;
   const client = anyOf(scene);
-  for (let i = 0; i < rng.between(1, 3); i += 1) {
+  for (let i = 0, count = rng.between(1, 3); i < count; i += 1) {
     const line = talk(scene, { client, server: inside(7), port: 80, atUs: atUs + i * 7e6 });
     line.open();
     line.say('client', 420, 'POST /login');
@@ -181,7 +181,7 @@ export const monitoring: Habit = (scene, atUs) => {
 /** A recursive resolver queries many name servers, some of which do not answer. */
 export const resolve: Habit = (scene, atUs) => {
   const { rng, outside } = scene;
-  for (let i = 0; i < rng.between(20, 80); i += 1) {
+  for (let i = 0, count = rng.between(20, 80); i < count; i += 1) {
     const server = outside();
     const answer = rng.unit() < 0.06 ? 0 : rng.between(90, 900);
     const begunUs = atUs + rng.between(0, 4_000_000);
@@ -193,7 +193,7 @@ export const resolve: Habit = (scene, atUs) => {
 export const database: Habit = (scene, atUs) => {
   const { rng, inside } = scene;
   const port = rng.pick([3306, 5432]);
-  for (let i = 0; i < rng.between(20, 200); i += 1) {
+  for (let i = 0, count = rng.between(20, 200); i < count; i += 1) {
     const begunUs = atUs + i * rng.between(20_000, 200_000);
     const line = talk(scene, {
       client: inside(9),
@@ -256,7 +256,7 @@ export const traceroute: Habit = (scene, atUs) => {
 /** A series of successful SSH sessions, as in deployments and fetches. */
 export const shell: Habit = (scene, atUs) => {
   const { rng, inside } = scene;
-  for (let i = 0; i < rng.between(4, 40); i += 1) {
+  for (let i = 0, count = rng.between(4, 40); i < count; i += 1) {
     const server = inside(20 + (i % 30));
     const line = talk(scene, {
       client: inside(11),

@@ -124,7 +124,7 @@ const clocks = (scene: Scene, lastsS: number): void => {
 /** An uptime monitor fetches our own and our suppliers' external sites, each once a minute. */
 const pageMonitor = (scene: Scene, lastsS: number): void => {
   const { rng, inside, outside, beganUs } = scene;
-  for (let site = 0; site < rng.between(5, 9); site += 1) {
+  for (let site = 0, count = rng.between(5, 9); site < count; site += 1) {
     const [server, bytes] = [outside(), Math.round(spread(rng, 200, 60_000))];
     for (let atS = rng.between(0, 59); atS < Math.min(lastsS, 6 * HOUR_S); atS += 60) {
       const ends = { client: inside(8), server, port: 443, atUs: beganUs + atS * 1e6 };

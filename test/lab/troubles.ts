@@ -15,7 +15,7 @@ export const missing: Habit = (scene, atUs) => {
   line.open();
   line.say('client', 300, isProgram ? 'GET /status HTTP/1.1\r\n' : 'GET / HTTP/1.1\r\n');
   line.say('server', 4_000, isProgram ? 'HTTP/1.1 404 Not Found' : 'HTTP/1.1 200 OK');
-  for (let i = 0; i < rng.between(5, 40); i += 1) {
+  for (let i = 0, count = rng.between(5, 40); i < count; i += 1) {
     const isGone = isProgram || rng.unit() < 0.4;
     line.wait(isProgram ? 1e6 : 20_000);
     line.say('client', 300, `GET /${isProgram ? 'status' : `picture-${i}`} HTTP/1.1\r\n`);
