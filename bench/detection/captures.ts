@@ -115,7 +115,7 @@ export const runCapture = async (
 const first = ({ told, firstUs }: Run): string => {
   const [one] = told;
   if (one === undefined) return '-';
-  return `${Math.max(0, one.payload.last_seen_ms - firstUs / 1000).toFixed(0)} ms`;
+  return `${Math.max(0, (one.readUs - firstUs) / 1000).toFixed(0)} ms`;
 };
 
 const voices = ({ payload }: Told): string =>

@@ -32,6 +32,7 @@ import { markdown } from '../kit/markdown.ts';
 import { type Course, courseOf } from './evaluation/allowance.ts';
 import { expectedOf } from './evaluation/classes.ts';
 import { type Coverage, coverageOf } from './evaluation/coverage.ts';
+import type { Sighted } from './evaluation/incidents.ts';
 import { calibrationTable } from './evaluation/page.ts';
 import { calibrationOf, type Outcome } from './evaluation/score.ts';
 import { type Judged, judgeVariant } from './evaluation/variant.ts';
@@ -48,20 +49,21 @@ const words = ({ incidents }: Judged): string =>
     .map(({ threat, source, target, action }) => `${threat} ${source}>${target} ${action}`)
     .join('; ') || 'nothing';
 
-const isRight = (scenario: Scenario, { threat }: Judged['incidents'][number]): boolean =>
+const isRight = (scenario: Scenario, { unrelated }: Judged, incident: Sighted): boolean =>
+  !unrelated.includes(incident) &&
   [scenario.class, scenario.alsoClass ?? scenario.class].some((one) =>
-    expectedOf(one)?.includes(threat),
+    expectedOf(one)?.includes(incident.threat),
   );
 
 const rowOf = (scenario: Scenario, judged: readonly Judged[]): string[] => {
   const isAttack = expectedOf(scenario.class)?.length !== 0;
   const right = judged.filter(({ rightS }) => rightS !== undefined);
-  const wrong = judged.flatMap(({ incidents }) =>
-    incidents.filter((one) => !isRight(scenario, one)),
+  const wrong = judged.flatMap((variant) =>
+    variant.incidents.filter((one) => !isRight(scenario, variant, one)),
   );
   const drops = wrong.filter(({ action }) => action === 'drop');
-  const dropped = right.filter(({ incidents }) =>
-    incidents.some((one) => isRight(scenario, one) && one.action === 'drop'),
+  const dropped = right.filter((variant) =>
+    variant.incidents.some((one) => isRight(scenario, variant, one) && one.action === 'drop'),
   );
   const times = right.flatMap(({ rightS }) => rightS ?? []);
   // For benign traffic, the table shows its duration instead of a detection rate.
@@ -208,10 +210,10 @@ const main = async (): Promise<void> => {
       if (flood.length > 0) covered.push(coverageOf(flood, one.told));
       for (const incident of one.incidents) {
         const { confidence } = incident;
-        outcomes.push({ confidence, right: isRight(scenario, incident) });
+        outcomes.push({ confidence, right: isRight(scenario, one, incident) });
       }
       const isMissed = scenario.class !== 'benign' && one.rightS === undefined;
-      const isOdd = isMissed || one.incidents.some((incident) => !isRight(scenario, incident));
+      const isOdd = isMissed || one.incidents.some((incident) => !isRight(scenario, one, incident));
       if (values.all && isOdd) console.error(`${scenario.name} ${variant}: ${words(one)}`);
     }
     // Print each row as soon as it is ready, because a full run takes minutes.

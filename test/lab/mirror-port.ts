@@ -63,5 +63,11 @@ export const isMirrorFault = (name: string): name is MirrorFault =>
 export const mirrored = (scenario: Scenario, fault: MirrorFault): Scenario => ({
   ...scenario,
   oneWay: fault === 'in' || fault === 'out',
-  heard: (scene) => recorded(scene).flatMap((one, i) => MIRROR_FAULTS[fault](scene, one, i)),
+  heard: (scene) => {
+    // Of a variant that is captured inbound only, an outbound port would leave nothing.
+    const seen = fault === 'out' ? { ...scene, oneWay: false } : scene;
+    return (scenario.heard ?? recorded)(seen).flatMap((one, i) =>
+      MIRROR_FAULTS[fault](scene, one, i),
+    );
+  },
 });

@@ -1,7 +1,7 @@
 /** Routers whose flow export deviates from docs/sources.md. Each quirk transforms a record. */
-import { isPrivate } from '#proto/private-networks.ts';
+import { isV4 } from '#proto/ip.ts';
 import type { Export } from './router.ts';
-import { NAT_ADDRESS } from './scene.ts';
+import { isOfSite, NAT_ADDRESS } from './scene.ts';
 
 type Quirk = (told: Export) => readonly Export[];
 
@@ -9,10 +9,10 @@ const withFlags =
   (flags: number | undefined): Quirk =>
   (told) => [{ ...told, record: { ...told.record, forward: { ...told.record.forward, flags } } }];
 
-/** A NAT router that meters on ingress, so inbound flows have its public address as target. */
+/** A NAT router that meters on ingress, so inbound IPv4 flows have its public address as target. */
 const translating: Quirk = (told) => {
   const [from, to] = [told.record.addresses.subarray(0, 16), told.record.addresses.subarray(16)];
-  if (isPrivate(from) || !isPrivate(to)) return [told];
+  if (isOfSite(from) || !isOfSite(to) || !isV4(to)) return [told];
   const addresses = Buffer.concat([from, NAT_ADDRESS]);
   return [{ ...told, record: { ...told.record, addresses } }];
 };
@@ -30,7 +30,7 @@ export const ROUTER_QUIRKS = {
   /** Two routers on one path. */
   'two-routers': (told) => [told, bySecond(told)],
   /** Asymmetric routing: outbound and inbound traffic pass different routers. */
-  'two-ways': (told) => [isPrivate(told.record.addresses.subarray(0, 16)) ? bySecond(told) : told],
+  'two-ways': (told) => [isOfSite(told.record.addresses.subarray(0, 16)) ? bySecond(told) : told],
   'no-flags': withFlags(undefined),
   'zero-flags': withFlags(0),
   'first-flags': (told) => withFlags(told.firstFlags)(told),

@@ -256,6 +256,8 @@ export type Made = {
   readonly packets: readonly LabPacket[];
   /** When the attack began, microseconds since 1970. */
   readonly attackUs: number;
+  /** All packets of the attack, with the answers to them. */
+  readonly attack: readonly LabPacket[];
   /** The packets of the attack that go to a host of the network. */
   readonly inbound: () => readonly LabPacket[];
   readonly allowed: Allowed | undefined;
@@ -279,6 +281,7 @@ export const make = (scenario: Scenario, split: Split, variant: number): Made =>
   return {
     packets: heard(scene).filter(isLookedAt),
     attackUs,
+    attack,
     inbound,
     allowed: scenario.allowed?.(scene),
     oneWay: scene.oneWay || scenario.oneWay === true,

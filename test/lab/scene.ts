@@ -1,6 +1,7 @@
 /** The setting of a scenario: an internal network, the Internet, and a capture point. */
 import { type Random, random } from '#actors/telemetry/synthetic/random.ts';
-import { parseIp } from '#proto/ip.ts';
+import { contains, parseCidr, parseIp } from '#proto/ip.ts';
+import { isPrivate } from '#proto/private-networks.ts';
 import type { Address, LabPacket } from './packet.ts';
 
 export type Scene = {
@@ -61,6 +62,12 @@ export const insideOf = ({ inside }: Scene): ((address: Address) => boolean) => 
   const network = inside(1).subarray(0, 15);
   return (address) => network.every((byte, i) => byte === address[i]);
 };
+
+const PUBLIC_SITES = ['81.20.0.0/16', '2001:db8:1::/64'].map((text) => parseCidr(text)!);
+
+/** Whether an address is in one of the ranges from which scenes draw their internal networks. */
+export const isOfSite = (address: Address): boolean =>
+  isPrivate(address) || PUBLIC_SITES.some((site) => contains(site, address));
 
 /** The packets that pass the capture point. */
 export const recorded = (scene: Scene): readonly LabPacket[] => {

@@ -64,7 +64,7 @@ ${times.length === 0 ? '<p>No file is named after an attack.</p>' : alertPlot(ti
 
 const tables = ({ perClass, captures }: Report): string => {
   const classes = table(
-    ['class', 'counted', 'n', 'detected', 'false', 'model abstains'],
+    ['class', 'counted', 'n', 'detected', 'false', 'abstained'],
     perClass.map((one) => [
       ...[one.class, one.of, String(one.n)],
       ...[one.tpr, one.fpr, one.abstain].map(percent),

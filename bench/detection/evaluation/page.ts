@@ -100,7 +100,7 @@ const inCell = (text: string): string => plain(text).replace(/[\\|]/g, '\\$&');
 /** `joins` says which files were judged as one. */
 export const pageOf = (report: Report, joins: readonly string[]): string => {
   const classes = markdown(
-    ['class', 'counted', 'n', 'detected', 'false', 'model abstains'],
+    ['class', 'counted', 'n', 'detected', 'false', 'abstained'],
     report.perClass.map((one) => [
       ...[inCell(one.class), one.of, one.n],
       ...[one.tpr, one.fpr, one.abstain].map(percent),

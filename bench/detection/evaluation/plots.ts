@@ -42,7 +42,7 @@ const tick = (x: number, rows: number, text: string): string =>
 
 const BAR_WIDTH = 230;
 const PANELS = [
-  { x: 235, share: 'tpr', kind: 'good', head: 'detected by a right name' },
+  { x: 235, share: 'tpr', kind: 'good', head: 'detected' },
   { x: 535, share: 'fpr', kind: 'bad', head: 'reported falsely' },
 ] as const;
 

@@ -21,6 +21,7 @@ import { address } from '#test/lab/scene.ts';
 import { eveLogOf } from '#test/lab/suricata.ts';
 import { zeekLogsOf } from '#test/lab/zeek.ts';
 import type { Told } from '../chain.ts';
+import { isOfAttack } from './attribution.ts';
 import { expectedOf } from './classes.ts';
 import type { Sighted } from './incidents.ts';
 import { judge, type Steps } from './run.ts';
@@ -28,7 +29,9 @@ import { judge, type Steps } from './run.ts';
 export type Judged = {
   readonly hours: number;
   readonly incidents: readonly Sighted[];
-  /** Seconds from the attack's first packet to the first incident with an expected threat. */
+  /** Those of the incidents that are not about the attack. */
+  readonly unrelated: readonly Sighted[];
+  /** Seconds from the attack's first packet to its first incident with an expected threat. */
   readonly rightS: number | undefined;
   readonly told: readonly Told[];
   readonly allowed: Allowed | undefined;
@@ -167,17 +170,29 @@ export const judgeVariant = async (
   ml: boolean,
   ensemble: { readonly [setting: string]: unknown } = {},
 ): Promise<Judged & Pick<Made, 'inbound'>> => {
-  const { packets, attackUs, inbound, allowed, oneWay } = make(scenario, split, variant);
+  const { packets, attack, attackUs, inbound, allowed, oneWay } = make(scenario, split, variant);
   const { incidents, hours, told } = await judge(stepsTo(scenario, packets, oneWay), {
     ml,
     ensemble,
   });
   const expected = expectedOf(scenario.class) ?? [];
-  const right = incidents.filter(
+  const { related = [], unrelated = [] } = Object.groupBy(incidents, (one) =>
+    isOfAttack(attack, attackUs, one) ? 'related' : 'unrelated',
+  );
+  const right = related.filter(
     ({ threat, target }) =>
       expected.includes(threat) && (scenario.ofSource !== true || target === ''),
   );
   const alertUs = Math.min(...right.map((one) => one.alertUs));
   const rightS = right.length === 0 ? undefined : (alertUs - attackUs) / 1e6;
-  return { hours, incidents, rightS, told, allowed, inbound };
+  const warmUpHours = scenario.timeouts === undefined ? 0 : PRELUDE_S / 3_600;
+  return {
+    hours: Math.max(0, hours - warmUpHours),
+    incidents,
+    unrelated,
+    rightS,
+    told,
+    allowed,
+    inbound,
+  };
 };
