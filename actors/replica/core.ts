@@ -19,7 +19,14 @@ import { genesisSummary, openCeremony, tellCeremony } from './attesting.ts';
 import { checkCatchingUp } from './catching-up.ts';
 import type { CeremonyEvent } from './ceremony.ts';
 import type { ReplicaConfig } from './config.ts';
-import { carryOut, EXECUTE_DEADLINE_MS, SYNC_BYTES_MAX, send, toAnchor } from './effects.ts';
+import {
+  carryOut,
+  EXECUTE_DEADLINE_MS,
+  SYNC_BYTES_MAX,
+  send,
+  serveMissed,
+  toAnchor,
+} from './effects.ts';
 import { type Effect, type Event, LIMITS, type Outcome, type Seq } from './machine/events.ts';
 import { step as advance, init } from './machine/machine.ts';
 import { RULES } from './machine/rules.ts';
@@ -340,6 +347,8 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       return executed(state, message, fx, atMs);
     case 'committed':
       return committed(state, message, fx, atMs);
+    case 'notStored':
+      return serveMissed(state, message.to, fx);
     case 'served':
       return served(state, message, fx);
     case 'linked':

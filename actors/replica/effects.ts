@@ -11,6 +11,7 @@ import { executor } from '../executor/protocol.ts';
 import { ingest } from '../ingest/protocol.ts';
 import type { BuildRequest, Effect, IdentifiedBlock, Seq } from './machine/events.ts';
 import type { Fx, State } from './messages.ts';
+import { missedBy } from './missed-blocks.ts';
 import { noteEffect, validatorName } from './notes.ts';
 
 export const EXECUTE_DEADLINE_MS = 10_000;
@@ -78,6 +79,12 @@ const serveSync = (state: State, effect: Extract<Effect, { kind: 'serve-sync' }>
     { kind: 'served', to, fromHeight, blocksMax },
     EXECUTE_DEADLINE_MS,
   );
+};
+
+/** Answers a request for a block that is not in the store. */
+export const serveMissed = (state: State, to: HashHex, fx: Fx): void => {
+  const missed = state.machine && missedBy(state.machine, to);
+  if (missed !== undefined) serveSync(state, missed, fx);
 };
 
 const askForward = (fx: Fx): void =>

@@ -220,7 +220,7 @@ export const io: Io<ReplicaConfig, Self, Commands> = async (config, port) => {
       },
       serveStored: ({ to, hash }) => {
         const stored = store.block(hash);
-        if (stored === null) return;
+        if (stored === null) return deliver({ kind: 'notStored', to });
         network.send(to, encodeMessage({ kind: 'block-reply', ...stored }), port.traceparent());
       },
       send: ({ to, frame }) => {

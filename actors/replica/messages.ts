@@ -47,6 +47,7 @@ export type Self =
   | { readonly kind: 'persisted'; readonly seq: Seq }
   | { readonly kind: 'ceremonyTick' }
   | { readonly kind: 'certificateKept' }
+  | { readonly kind: 'notStored'; readonly to: HashHex }
   | { readonly kind: 'timer'; readonly id: TimerId; readonly view: number }
   | {
       readonly kind: 'taken';
@@ -93,7 +94,7 @@ export type Commands = {
     readonly incarnations: readonly Incarnation[];
   };
   keepCertificate: GenesisCertificate;
-  /** Sends the stored block of this hash to a peer, if there is one. */
+  /** Sends the stored block of this hash to a peer, or answers `notStored`. */
   serveStored: { readonly to: HashHex; readonly hash: HashHex };
   /** Frees `units` of a peer's share of the mailbox (shares.ts). */
   release: { readonly peer: HashHex; readonly units: number };

@@ -97,3 +97,10 @@ test('a healthy network changes no view and accuses nobody', () => {
     expect(stats.heights).toBeGreaterThan(20);
   }
 });
+
+test.each([627, 693, 939, 2029])(
+  'a validator that was cut off catches up although it asks for a block that its peers have committed: seed %i',
+  (seed) => {
+    expect(run(optionsOf(seed)).violation).toBeUndefined();
+  },
+);

@@ -371,3 +371,20 @@ test('what is logged of a peer has its name beside its id', () => {
     { fields: { offender: peer, validator: name } },
   ]);
 });
+
+test('a request for a block that is not stored gets the committed blocks that its sender is known to lack', () => {
+  const { state, tell } = replica();
+  tell(opened(genesisCertificateBy([a, b, c])));
+  const none = new Uint8Array();
+  const value = { height: 0, hash: none, stateRoot: none, proof: none };
+  tell({ kind: 'headKnown', result: { ok: true, value } });
+  state.machine!.committedHeight = 5;
+  const answerTo = (committedHeight: number, suspected: boolean): string[] => {
+    Object.assign(state.machine!.peers.get(idOfKey(b))!, { committedHeight, suspected });
+    return tell({ kind: 'notStored', to: idOfKey(b) });
+  };
+  expect(answerTo(5, false)).toEqual([]);
+  expect(answerTo(2, true)).toEqual([]);
+  expect(answerTo(2, false)).toEqual(['ask executor read']);
+  expect(answerTo(2, false), 'one at a time').toEqual([]);
+});

@@ -133,3 +133,10 @@ test.for(['127.0.0.1:7001', '/ip4/127.0.0.1', '/ip4/localhost/tcp/7001'])(
     );
   },
 );
+
+test('the replica hears of a requested block that its store lacks', async () => {
+  const { adapter, mailbox } = await validator();
+  const to = hex(keys.v2.publicKey);
+  adapter.commands.serveStored({ to, hash: '00'.repeat(32) });
+  expect(mailbox).toContainEqual({ kind: 'notStored', to });
+});

@@ -11,6 +11,7 @@ import type {
 import { init, type State, step } from '#actors/replica/machine/machine.ts';
 import type { DurableRecord } from '#actors/replica/machine/record.ts';
 import type { Rules } from '#actors/replica/machine/rules.ts';
+import { missedBy } from '#actors/replica/missed-blocks.ts';
 import { hex } from '#proto/bytes.ts';
 import type { AnchorProof } from '#proto/consensus/anchor.ts';
 import { blockHash } from '#proto/consensus/header.ts';
@@ -156,7 +157,10 @@ const perform = (node: SimulatedNode, world: World, effect: Effect): void => {
       return work(node, world, EXECUTE_MS, () => serve(node, world, effect));
     case 'serve-stored': {
       const stored = node.disk.blocks.get(effect.hash);
-      if (stored === undefined) return;
+      if (stored === undefined) {
+        const missed = missedBy(node.machine, effect.to);
+        return missed && work(node, world, EXECUTE_MS, () => serve(node, world, missed));
+      }
       return emit(node, world, effect.to, { kind: 'block-reply', ...stored }, undefined);
     }
     case 'forward-pending':
