@@ -12,10 +12,10 @@ const judged = (make: (scene: Scene) => void) =>
   judgeVariant({ ...scenarioNamed('coffee-break'), make }, 'development', 1, false);
 
 test.each([
-  ['syn-flood', 1, undefined],
-  ['home-pages', 1, undefined],
+  ['syn-flood', 2, undefined],
+  ['home-pages', 3, undefined],
   ['home-pages', 3, 'zeek'],
-  ['silent-connections', 3, undefined],
+  ['silent-connections', 2, undefined],
   ['silent-connections', 4, 'router'],
 ] as const)('%s of many hosts is found among visitors: variant %i, %s', async (name, k, toldBy) => {
   const busy = { ...atBusyServer(scenarioNamed(name), 12), toldBy };
