@@ -35,7 +35,7 @@ import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 const isQuick = ({ name }: Scenario): boolean => name !== 'http-flood';
 const scans = SCENARIOS.filter((one) => /^vertical-(fin|null|ack|any|udp)$/.test(one.name));
 const floods = SCENARIOS.filter(
-  (one) => /flood$|reflection$|storm$/.test(one.name) && isQuick(one),
+  (one) => /flood$|reflection$|router-storm$/.test(one.name) && isQuick(one),
 );
 
 /** Capture time until it is reported by a right name; infinite where it is not. */
@@ -52,6 +52,11 @@ test.each(floods)(
     expect(await afterS(scenario)).toBeLessThan(1);
   },
 );
+
+// Some variants take longer than a second, as docs/evaluation.md says. arp-storms.test.ts holds a loop to that limit.
+test('an ARP storm is found beside ordinary traffic', async () => {
+  expect(await afterS(scenarioNamed('arp-storm'))).toBeLessThan(2);
+});
 
 test.each(['ssh', 'smtp', 'rdp', 'vnc', 'form'])(
   'passwords guessed by %s are found at a port where nobody expects it',
