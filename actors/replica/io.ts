@@ -220,7 +220,8 @@ export const io: Io<ReplicaConfig, Self, Commands> = async (config, port) => {
       },
       serveStored: ({ to, hash }) => {
         const stored = store.block(hash);
-        if (stored === null) return deliver({ kind: 'notStored', to });
+        // If the mailbox is full, the peer will ask another validator.
+        if (stored === null) return void port.deliver({ kind: 'notStored', to });
         network.send(to, encodeMessage({ kind: 'block-reply', ...stored }), port.traceparent());
       },
       send: ({ to, frame }) => {

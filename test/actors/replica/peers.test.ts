@@ -140,3 +140,11 @@ test('the replica hears of a requested block that its store lacks', async () => 
   adapter.commands.serveStored({ to, hash: '00'.repeat(32) });
   expect(mailbox).toContainEqual({ kind: 'notStored', to });
 });
+
+test('a request for an unknown block does not end a replica whose mailbox is full', async () => {
+  const { adapter, mailbox } = await validator();
+  const full = vi.spyOn(mailbox, 'push').mockReturnValue(0);
+  const request = { to: hex(keys.v2.publicKey), hash: '00'.repeat(32) };
+  expect(() => adapter.commands.serveStored(request)).not.toThrow();
+  full.mockRestore();
+});
