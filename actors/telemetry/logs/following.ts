@@ -21,7 +21,9 @@ import {
   placeBefore,
   placeIn,
   placeOf,
+  placeSince,
 } from './rotation.ts';
+import { isSeries, LISTING_MS, periodsOf } from './series.ts';
 import { zeekFormat } from './zeek.ts';
 
 const FORMATS = { zeek: zeekFormat, eve: eveFormat, dns: resolverFormat } as const;
@@ -151,13 +153,32 @@ const enter = (
   for (const { text } of logLines(0).push(head)) log.format.header(text ?? '');
 };
 
+/** Some file systems round the time of a change down to two seconds. */
+const ROUNDING_MS = 2_000;
+
+/** Waits before the next search for the log. A series may get several files by then, and the first must not pass for an old one. */
+async function* missing(
+  log: Log,
+  { everyMs, signal }: Following,
+): AsyncGenerator<News, void, void> {
+  if (isSeries(log.path) && !log.placeAt(log.end) && periodsOf(log.path).length === 0) {
+    const place = placeSince(Date.now() - ROUNDING_MS);
+    log.placeAt = () => place;
+  }
+  const dueMs = performance.now() + (isSeries(log.path) ? LISTING_MS : 0);
+  do {
+    yield { kind: 'missing' };
+    await pause(everyMs, signal);
+  } while (!signal.aborted && performance.now() < dueMs);
+}
+
 const GONE =
   'the log was rotated, and the file in which reading had stopped is no longer beside it: the rest of that file is not read';
 const SHORTER =
   'the log is shorter than what had been read of it, as after a power cut: reading goes on at its end';
 
 async function* pieces(log: Log, how: Following): AsyncGenerator<News, void, void> {
-  const { source, report, signal, everyMs } = how;
+  const { source, report, signal } = how;
   let isToldLost = false;
   let toldDenied: readonly string[] = [];
   while (!signal.aborted && !log.isLast) {
@@ -172,8 +193,7 @@ async function* pieces(log: Log, how: Following): AsyncGenerator<News, void, voi
       report.log('warn', piece?.offset ? SHORTER : GONE, { log: log.path });
     isToldLost = isLost && !piece?.file.bytes;
     if (piece === undefined) {
-      yield { kind: 'missing' };
-      await pause(everyMs, signal);
+      yield* missing(log, how);
       continue;
     }
     const head = await headOf(piece.file);

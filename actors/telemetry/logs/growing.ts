@@ -56,7 +56,7 @@ export const growing = (
   signal: AbortSignal,
 ): Growing => {
   const { file, offset } = piece;
-  const current = watchCurrent(log);
+  const current = watchCurrent(log, file.path);
   let head: Uint8Array = new Uint8Array(0);
   let isEmptied = false;
   let isOutdated = false;

@@ -18,7 +18,7 @@ import { z } from 'zod';
 import type { LogConfig } from '../config.ts';
 import { byName, codeOf, describeFile, firstBytes, openBytes, type SourceFile } from '../files.ts';
 import { familyOf } from '../inspect.ts';
-import { currentOf, DATE, isSeries, periodsOf, seriesFault } from './series.ts';
+import { currentOf, DATE, isSeries, PACKED, periodsOf, seriesFault } from './series.ts';
 
 const place = z.strictObject({
   /** The file is identified by `head`, the hash of its first `headBytes` bytes. */
@@ -131,8 +131,6 @@ const isNamedAfter = (name: string): ((other: string) => boolean) => {
   return (other) => familyOf(other) === familyOf(name) && own?.test(other) !== false;
 };
 
-const PACKED = /\.(?:gz|zst|xz)$/;
-
 /**
  * Some programs begin a file with a new date each day and move a link to it, as OPNsense does with `latest.log`. A file with a
  * later date than the link's target is read when the link has reached it.
@@ -216,6 +214,15 @@ const AHEAD_MS = 60_000;
 const isAhead = ({ modifiedMs }: SourceFile, log: SourceFile | undefined): boolean =>
   modifiedMs > Math.max(Date.now(), log?.modifiedMs ?? 0) + AHEAD_MS;
 
+/** The place before all files that are changed after this time. */
+export const placeSince = (modifiedMs: number): LogPlace => ({
+  headBytes: 0,
+  head: '',
+  offset: 0,
+  isDone: true,
+  modifiedMs,
+});
+
 /**
  * The place before the first line of an empty log of which nothing has ever been read. It is in no file, so reading goes on in the
  * oldest one that is changed later, even if the log has been rotated by then. The kubelet changes old files too, so there the
@@ -227,7 +234,7 @@ export const placeBefore = async (log: SourceFile): Promise<LogPlace> => {
   const [newest] = older;
   const head = newest && STAMPED.test(newest.name) ? await headIfAllowed(newest) : undefined;
   if (head !== undefined && head.length > 0) return placeOf(head, 0, true, modifiedMs);
-  return { headBytes: 0, head: '', offset: 0, isDone: true, modifiedMs };
+  return placeSince(modifiedMs);
 };
 
 /** Whether the log is the file of `place`. Logs that begin with zeros all look alike, so a shorter one of those is another file. */

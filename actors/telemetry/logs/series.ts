@@ -2,12 +2,13 @@
  * Some logs are never renamed, but go on under a new name: Suricata and syslog daemons can put the date into it, and the kubelet
  * counts a container's restarts. A `*` in the name of a log stands for that part.
  */
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { byName } from '../files.ts';
 
 /** A date that begins with its year, and may go on with a time. Such dates sort as text. */
 export const DATE = /(?<!\d)20\d\d(?:[-_.:T]?\d\d){2,5}(?!\d)/;
+export const PACKED = /\.(?:gz|zst|xz)$/;
 /** What rotation and compression add to a name. */
 const SUFFIX = String.raw`(?:[.-]\d[\d-]*)?(?:\.(?:gz|zst|xz))?`;
 /** Elsewhere small numbers tell threads or interfaces apart, whose files are written at the same time. */
@@ -40,14 +41,21 @@ export const currentOf = (log: string): string =>
   (isSeries(log) ? periodsOf(log)[0]?.file : undefined) ?? log;
 
 /** A log is polled many times a second, and its folder may have thousands of files. */
-const LISTING_MS = 1_000;
+export const LISTING_MS = 1_000;
 
-/** Like `currentOf`, but its result may be a second old. */
-export const watchCurrent = (log: string): (() => string) => {
+/** Like `currentOf`, but it passes over empty files, back to the period of the file `open`. */
+const inUseOf = (log: string, open: string): string => {
+  const files = isSeries(log) ? periodsOf(log).map(({ file }) => file) : [];
+  const since = files.filter((file) => open.startsWith(file) || byName(file, open) > 0);
+  return since.find((file) => statSync(file, { throwIfNoEntry: false })?.size) ?? files[0] ?? log;
+};
+
+/** Tells the reader of `open` which file is in use. The result may be a second old. */
+export const watchCurrent = (log: string, open: string): (() => string) => {
   let [current, listedMs] = [log, Number.NEGATIVE_INFINITY];
   return () => {
     const nowMs = performance.now();
-    if (nowMs - listedMs >= LISTING_MS) [current, listedMs] = [currentOf(log), nowMs];
+    if (nowMs - listedMs >= LISTING_MS) [current, listedMs] = [inUseOf(log, open), nowMs];
     return current;
   };
 };
@@ -57,6 +65,9 @@ export const seriesFault = (log: string, follow: boolean): string | undefined =>
   const folder = path.dirname(log);
   if (folder.includes('*') && !existsSync(folder))
     return `${log}: only the name of the file may have a *`;
-  if (follow || !isSeries(log)) return undefined;
+  if (!isSeries(log)) return undefined;
+  if (PACKED.test(log))
+    return `${log}: give the name without ${path.extname(log)}, as it is while the log is written`;
+  if (follow) return undefined;
   return `${log}: a name with * needs \`follow: true\`. To read old logs once, join them into one file`;
 };

@@ -76,6 +76,22 @@ test('a series whose newest file has been compressed goes on with the next one',
   expect(await linesOf('dns.*', AFTER_A, first, { 'dns.1798848000': 'last\n' })).toEqual(['b']);
 });
 
+test('an empty newest file does not hide the one before it', async () => {
+  const later = { '1.log': 'b\nlast\n', '2.log': '' };
+  expect(await linesOf('*.log', undefined, { '0.log': 'a\n' }, later)).toEqual(['a', 'b']);
+});
+
+test('all files that appear while the reader waits for the first are read', async () => {
+  const later = { '0.log': 'a\n', '1.log': 'last\n' };
+  expect(await linesOf('*.log', undefined, {}, later)).toEqual(['a']);
+});
+
+test('the folder of a missing series is not listed at each poll', async () => {
+  const startMs = performance.now();
+  await linesOf('*.log', undefined, {}, { '0.log': 'last\n' });
+  expect(performance.now() - startMs).toBeGreaterThanOrEqual(1_000);
+});
+
 test('the files of threads are no series', async () => {
   const later = { 'eve.2027-01-01-10:00.json': 'last\n' };
   expect(await linesOf('eve.*.json', undefined, { 'eve.1.json': 'a\n' }, later)).toEqual([]);
@@ -86,5 +102,6 @@ test('a * that cannot work is refused with its cause', () => {
     logFault({ path: path.join(logFolder(), name), follow });
   expect(fault('*/0.log', true)).toContain('only the name of the file');
   expect(fault('*.log', false)).toContain('follow: true');
+  expect(fault('conn.*.log.gz', true)).toContain('without .gz');
   expect(fault('*.log', true)).toBeUndefined();
 });
