@@ -48,6 +48,10 @@ const expiryOf = ({ first, lastUs, state }: Flow): number =>
 const isError = ({ protocol, icmpType }: LabPacket): boolean =>
   protocol === ICMP && icmpType === UNREACHABLE;
 
+/** A SYN on the ports of a connection that both sides have closed begins a new flow. */
+const isReused = ({ toServer, toClient }: Flow, { flags }: LabPacket): boolean =>
+  flags === syn && (toServer.flags & toClient.flags & fin) !== 0;
+
 const stateAfter = (flow: Flow, packet: LabPacket): Flow['state'] => {
   const { toServer, toClient, state } = flow;
   if (isError(packet)) return state;
@@ -154,7 +158,7 @@ export const eveLogOf = (packets: readonly LabPacket[]): { readonly [file: strin
     const { from, to, timeUs, protocol } = packet;
     const about = isError(packet) ? newest.get(endOf(to) + endOf(from)) : undefined;
     let flow = about ?? open.get(keyOf(packet));
-    if (flow === undefined || timeUs >= expiryOf(flow)) {
+    if (flow === undefined || timeUs >= expiryOf(flow) || isReused(flow, packet)) {
       const nothing = { packets: 0, bytes: 0, flags: 0 };
       flow = {
         ...{ first: packet, toServer: nothing, toClient: { ...nothing }, lastUs: timeUs },
