@@ -104,3 +104,10 @@ test.each([627, 693, 939, 2029])(
     expect(run(optionsOf(seed)).violation).toBeUndefined();
   },
 );
+
+test.each([703, 2564])(
+  'the cluster comes to rest after a Byzantine validator has forwarded a transaction late: seed %i',
+  (seed) => {
+    expect(run(optionsOf(seed)).stats.silent).toBe(true);
+  },
+);

@@ -269,6 +269,22 @@ const advance = (
   }
 };
 
+/**
+ * Whether the cluster keeps its views for `SETTLE_MS`. A Byzantine validator may still forward a transaction that only it holds.
+ * That is new work, so the time starts again, until `untilMs`.
+ */
+const staysAtRest = (simulation: Running, untilMs: number, isOver: () => boolean): boolean => {
+  const { nodes, world, stats, byzantine } = simulation;
+  for (;;) {
+    const [views, forwards] = [nodes.map((node) => node.machine.view), stats.messages.forward];
+    const endMs = world.nowMs() - START_MS + SETTLE_MS;
+    simulation.runUntil(endMs, isOver);
+    if (nodes.every((node, index) => node.machine.view === views[index])) return true;
+    const hasNewWork = byzantine.size > 0 && stats.messages.forward !== forwards;
+    if (!hasNewWork || endMs >= untilMs) return false;
+  }
+};
+
 export const run = (options: RunOptions): RunResult => {
   const { faultsMs = 20_000, calmMs = 40_000, eventsMax = 100_000, faults = [] } = options;
   const simulation = simulate(options);
@@ -290,9 +306,7 @@ export const run = (options: RunOptions): RunResult => {
   for (let spent = SETTLE_MS; spent < calmMs && !settled() && !isOver(); spent += SETTLE_MS) {
     simulation.runUntil(faultsMs + spent + SETTLE_MS, isOver);
   }
-  const views = nodes.map((node) => node.machine.view);
-  if (settled()) simulation.runUntil(world.nowMs() - START_MS + SETTLE_MS, isOver);
-  const isAtRest = nodes.every((node, index) => node.machine.view === views[index]);
+  const isAtRest = !settled() || staysAtRest(simulation, faultsMs + calmMs, isOver);
   let violation = judge.violation();
   const late = violation === undefined && !options.only ? liveness(simulation) : undefined;
   if (late !== undefined)
