@@ -9,6 +9,7 @@ import { codeOf, firstBytes, type SourceFile, sourceFiles } from './files.ts';
 import { headerFault } from './flows/header.ts';
 import { foreignFault, isText } from './foreign.ts';
 import { firstTimeOf } from './stray-times.ts';
+import { PACKED } from './unpacking/unpacking.ts';
 
 export type FileSource = Extract<SourceConfig, { kind: 'pcap' | 'flows' }>;
 type Kind = FileSource['kind'];
@@ -149,11 +150,7 @@ const DATE_WORDS =
 
 /** Strips numbers, dates and the compression suffix from a name: x.pcap, x.pcap11 and x_0002.pcap.gz are one family. */
 export const familyOf = (name: string): string =>
-  name
-    .toLowerCase()
-    .replace(/\.(gz|zst|xz)$/, '')
-    .replace(DATE_WORDS, '')
-    .replace(/\P{L}/gu, '');
+  name.toLowerCase().replace(PACKED, '').replace(DATE_WORDS, '').replace(/\P{L}/gu, '');
 
 const HOUR_US = 3_600e6;
 /** A gap up to this long is always allowed between two files of a recording. */
@@ -162,9 +159,10 @@ const PAUSE_MAX_US = 600e6;
 const SILENCE_MAX_US = 96 * HOUR_US;
 
 /** A number after the extension (tcpdump -C, logrotate), or a date or time of at least six digits (tcpdump -G, dumpcap). */
-const STAMP = /cap(?:ng)?[._-]?\d+(?:\.(?:gz|zst|xz))?$|\d(?:[-_.:]?\d){5}/;
+const STAMP = /cap(?:ng)?[._-]?\d+$|\d(?:[-_.:]?\d){5}/;
 
-const isStamped = ({ name }: InputFile): boolean => STAMP.test(name.toLowerCase());
+const isStamped = ({ name }: InputFile): boolean =>
+  STAMP.test(name.toLowerCase().replace(PACKED, ''));
 
 /** Whether the name looks like that of an automatically rotated file. People number their captures too, but in other ways. */
 const isOfRotation = (file: InputFile): boolean =>

@@ -19,7 +19,7 @@ import { type Following, follow, type Log, logOf } from './following.ts';
 import type { LogLine } from './lines.ts';
 import { orderOf } from './order.ts';
 import { logFault, parsePositions } from './rotation.ts';
-import { isSeries } from './series.ts';
+import { isSeries, throttled } from './series.ts';
 import { addTlsHandshakes } from './tls.ts';
 
 type Work = {
@@ -173,11 +173,13 @@ const missingText = ({ kind, path }: LogConfig): string => {
 async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
   const { log, entries } = work;
   let wasMissing = false;
+  const checkMissing = throttled(() => checkLog(how.source));
   try {
     checkLog(how.source);
     for await (const news of follow(log, how)) {
       const isMissing = news.kind === 'missing';
-      if (isMissing || news.kind === 'fileEnd') checkLog(how.source);
+      if (isMissing) checkMissing();
+      if (news.kind === 'fileEnd') checkLog(how.source);
       if (isMissing && !wasMissing) {
         entries.report.log('warn', missingText(how.source));
       }

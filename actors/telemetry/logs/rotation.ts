@@ -18,7 +18,8 @@ import { z } from 'zod';
 import type { LogConfig } from '../config.ts';
 import { byName, codeOf, describeFile, firstBytes, openBytes, type SourceFile } from '../files.ts';
 import { familyOf } from '../inspect.ts';
-import { currentOf, DATE, isSeries, PACKED, periodsOf, seriesFault } from './series.ts';
+import { PACKED } from '../unpacking/unpacking.ts';
+import { currentOf, DATE, isSeries, periodsOf, seriesFault } from './series.ts';
 
 const place = z.strictObject({
   /** The file is identified by `head`, the hash of its first `headBytes` bytes. */
@@ -148,12 +149,23 @@ const isBeforeTarget = (target: string): ((other: string) => boolean) => {
 const STAMPED = /\.20\d{6}-\d{6}(?:\.gz)?$/;
 
 /**
- * The kubelet compresses a file one rotation later and does not keep its time, so it may look newer than its successor. Other
- * names do not show their order: numbers count up or down, and dates may begin with the day.
+ * The kubelet compresses a file one rotation later and does not keep its time, so it may look newer than its successor. Its time is
+ * corrected, because only that tells what follows it once it has been deleted.
  */
+const backdated = (fromNewest: readonly SourceFile[]): readonly SourceFile[] => {
+  let modifiedMs = Number.POSITIVE_INFINITY;
+  return fromNewest.map((file) => {
+    modifiedMs = PACKED.test(file.name)
+      ? Math.min(file.modifiedMs, modifiedMs - 1)
+      : file.modifiedMs;
+    return { ...file, modifiedMs };
+  });
+};
+
+/** Names other than the kubelet's do not show their order: numbers count up or down, and dates may begin with the day. */
 const newestFirst = (files: readonly SourceFile[]): readonly SourceFile[] =>
   files.every(({ name }) => STAMPED.test(name))
-    ? files.toSorted((one, other) => byName(other.name, one.name))
+    ? backdated(files.toSorted((one, other) => byName(other.name, one.name)))
     : files.toSorted(
         (one, other) => other.modifiedMs - one.modifiedMs || byName(one.name, other.name),
       );

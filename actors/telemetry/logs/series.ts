@@ -5,12 +5,12 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { byName } from '../files.ts';
+import { PACKED } from '../unpacking/unpacking.ts';
 
 /** A date that begins with its year, and may go on with a time. Such dates sort as text. */
 export const DATE = /(?<!\d)20\d\d(?:[-_.:T]?\d\d){2,5}(?!\d)/;
-export const PACKED = /\.(?:gz|zst|xz)$/;
 /** What rotation and compression add to a name. */
-const SUFFIX = String.raw`(?:[.-]\d[\d-]*)?(?:\.(?:gz|zst|xz))?`;
+const SUFFIX = String.raw`(?:[.-]\d[\d-]*)?(?:${PACKED.source})?`;
 /** Elsewhere small numbers tell threads or interfaces apart, whose files are written at the same time. */
 const OF_KUBELET = '*.log';
 
@@ -43,6 +43,16 @@ export const currentOf = (log: string): string =>
 /** A log is polled many times a second, and its folder may have thousands of files. */
 export const LISTING_MS = 1_000;
 
+/** Calls `list` at most once in `LISTING_MS`, and repeats its result in between. */
+export const throttled = <T>(list: () => T): (() => T) => {
+  let last: { readonly result: T; readonly atMs: number } | undefined;
+  return () => {
+    const atMs = performance.now();
+    if (last === undefined || atMs - last.atMs >= LISTING_MS) last = { result: list(), atMs };
+    return last.result;
+  };
+};
+
 /** Like `currentOf`, but it passes over empty files, back to the period of the file `open`. */
 const inUseOf = (log: string, open: string): string => {
   const files = isSeries(log) ? periodsOf(log).map(({ file }) => file) : [];
@@ -51,14 +61,8 @@ const inUseOf = (log: string, open: string): string => {
 };
 
 /** Tells the reader of `open` which file is in use. The result may be a second old. */
-export const watchCurrent = (log: string, open: string): (() => string) => {
-  let [current, listedMs] = [log, Number.NEGATIVE_INFINITY];
-  return () => {
-    const nowMs = performance.now();
-    if (nowMs - listedMs >= LISTING_MS) [current, listedMs] = [inUseOf(log, open), nowMs];
-    return current;
-  };
-};
+export const watchCurrent = (log: string, open: string): (() => string) =>
+  throttled(() => inUseOf(log, open));
 
 /** Explains why the `*` in this path cannot work, if so. */
 export const seriesFault = (log: string, follow: boolean): string | undefined => {

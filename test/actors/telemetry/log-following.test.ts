@@ -14,7 +14,7 @@ import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { config, type LogConfig } from '#actors/telemetry/config.ts';
 import { follow, logOf } from '#actors/telemetry/logs/following.ts';
-import { type LogPlace, placeOf } from '#actors/telemetry/logs/rotation.ts';
+import { type LogPlace, pieceAfter, placeOf } from '#actors/telemetry/logs/rotation.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
@@ -184,6 +184,22 @@ test('a file that is compressed after its successor has ended, as by the kubelet
   });
   expect.soft((await readOn(log, placeOf(Buffer.from('c\n'), 2, true))).lines).toEqual(['d']);
   expect((await readOn(log, BEHIND_A)).lines).toEqual(['b', 'c', 'd']);
+});
+
+test('the successor of a file that the kubelet has compressed and then deleted is read', async () => {
+  const gone = '0.log.20231114-110000.gz';
+  const log = written({
+    '0.log.20231114-120000': 'c\n',
+    [gone]: gzipSync('a\nb\n'),
+    '0.log': 'd\n',
+  });
+  const { piece } = await pieceAfter(log, BEHIND_A);
+  rmSync(path.join(path.dirname(log), gone));
+  const run = await readOn(log, { ...BEHIND_A, modifiedMs: piece?.file.modifiedMs });
+  expect(run).toMatchObject({
+    lines: ['c', 'd'],
+    warnings: [expect.stringContaining('no longer')],
+  });
 });
 
 test('a file from before the first run is not read because the kubelet has compressed it since', async () => {

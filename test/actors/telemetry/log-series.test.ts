@@ -1,11 +1,15 @@
 /** Logs that go on under a new name, for which a `*` stands. */
-import { appendFileSync, utimesSync, writeFileSync } from 'node:fs';
+
+import fs, { appendFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { config, type LogConfig } from '#actors/telemetry/config.ts';
 import { follow, logOf } from '#actors/telemetry/logs/following.ts';
+import { logReading } from '#actors/telemetry/logs/reading.ts';
 import { type LogPlace, logFault, placeOf } from '#actors/telemetry/logs/rotation.ts';
+import { until } from '#test/kit/actors/system.ts';
 import { logFolder } from '#test/kit/traffic/judged-log.ts';
 
 type Files = { readonly [name: string]: string };
@@ -87,9 +91,26 @@ test('all files that appear while the reader waits for the first are read', asyn
 });
 
 test('the folder of a missing series is not listed at each poll', async () => {
-  const startMs = performance.now();
-  await linesOf('*.log', undefined, {}, { '0.log': 'last\n' });
-  expect(performance.now() - startMs).toBeGreaterThanOrEqual(1_000);
+  const [listing, clock] = [vi.spyOn(fs, 'readdirSync'), vi.spyOn(performance, 'now')];
+  clock.mockReturnValue(0);
+  syncBuiltinESMExports();
+  const settings = config.parse({ source: { kind: 'dns', path: path.join(logFolder(), '*.log') } });
+  const report = { emit: () => {}, log: () => {} };
+  // Each poll reads this clock.
+  const now = vi.fn(Date.now);
+  const reading = logReading(settings.source as LogConfig, { rows: 0 }, settings, report, now);
+  onTestFinished(() => {
+    reading.close();
+    for (const spy of [listing, clock]) spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  void reading.next();
+  await until(() => now.mock.calls.length >= 5);
+  expect(listing).toHaveBeenCalled();
+  listing.mockClear();
+  now.mockClear();
+  await until(() => now.mock.calls.length >= 5);
+  expect(listing).not.toHaveBeenCalled();
 });
 
 test('the files of threads are no series', async () => {
