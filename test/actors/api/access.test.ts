@@ -1,4 +1,4 @@
-/** Each route names the role that it needs, whoever adds it. */
+/** Every route must declare the role that it requires. */
 import fastify from 'fastify';
 import { expect, test } from 'vitest';
 import { type Admission, admitBy } from '#actors/api/accounts/admission.ts';

@@ -110,7 +110,7 @@ test('a validator that never came among the others since its start, or has halte
   });
   const observer = 'observer: its data folder does not know all that its key has signed';
   const observing = { 'v1.replica.status': () => status({ standing: observer }) };
-  // It answers what it is asked, so it is ready; and says what it is not.
+  // An observer still answers queries, so it is ready. The response says why it does not vote.
   expect(hostOf({ ...executorAnswers(chain), ...observing }).view({ kind: 'ready' })).toMatchObject(
     {
       ready: true,

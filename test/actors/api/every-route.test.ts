@@ -1,4 +1,4 @@
-/** Every route that the server has, called by everybody: a new one is here by itself. */
+/** Calls every route as every kind of caller. The routes come from the server, so new ones are covered automatically. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { changeAccounts } from '#actors/api/accounts/file.ts';
 import { hasRole, ROLES, type Role } from '#actors/api/accounts/identity.ts';
@@ -16,7 +16,7 @@ const calls = routes.filter(({ url }) => url.startsWith('/api/v1/'));
 let nowMs = 0;
 let host: AccountsHost;
 type Headers = { readonly [name: string]: string };
-/** What they send, by who they are; a role stands before the way in which they show it. */
+/** The request headers of each caller. A key begins with the caller's role, followed by its way of authenticating. */
 const callers = new Map<string, Headers>([['nobody', {}]]);
 
 const tokenFor = (role: Role, untilMs: number): Headers => {
@@ -53,7 +53,7 @@ test('there are routes for each role, and open ones', () => {
   expect(new Set(calls.map((one) => one.access))).toContain('open');
 });
 
-// The test after this one takes each route at its word, so it cannot notice a role that is too low.
+// The next test trusts the role that each route declares, so it cannot notice one that is too low.
 test('only logging in is open, a change needs an operator, and control of the node an admin', () => {
   const expected = (method: string, url: string): string => {
     if (/^\/api\/v1\/(?:session|login|logout)\b/.test(url)) return 'open';
@@ -66,7 +66,7 @@ test('only logging in is open, a change needs an operator, and control of the no
 
 test.for(calls)('$method $url is for $access', async ({ method, url, access }) => {
   for (const [caller, headers] of callers) {
-    if (url.endsWith('/logout')) continue; // it would end the sessions of the others here
+    if (url.endsWith('/logout')) continue; // It would end the sessions that other cases use.
     const status = await statusOf(method, url, headers);
     const role = ROLES.find((one) => caller.startsWith(one));
     if (access === 'open' || access === 'impossible') {

@@ -339,7 +339,7 @@ test(`no path and no query brings the server down (seed ${SEED})`, async () => {
   const { raw, get } = await host({ respond: echo });
   const start = fc.constantFrom(
     ...[
-      '/api/', // what stands at / is the page, which is made when it is first asked for
+      '/api/', // A request for / would trigger a build of the dashboard.
       '/api/v1/',
       '/api/v1/state/',
       '/api/v1/blocks/',

@@ -1,4 +1,4 @@
-/** The audit log on a disk that is damaged or refuses, and with several things under way at once. */
+/** The audit log under disk damage, failing writes and concurrent operations. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import {

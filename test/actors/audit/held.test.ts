@@ -1,4 +1,4 @@
-/** What other nodes hold of a log: who has the node's own key still cannot make it anew unseen. */
+/** Other nodes keep the heads of a log, so even somebody with the node's key cannot rewrite it unnoticed. */
 import { appendFileSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** A process that is killed while it writes has lost nothing that it has said to be written. */
+/** A process that is killed while it writes loses no entry that it has confirmed. */
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { commandLine } from '#test/kit/node/command-line.ts';

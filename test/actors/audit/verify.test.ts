@@ -1,4 +1,4 @@
-/** A log on a real disk, and what somebody without the node's key may do to it. */
+/** Verification of a log on a real disk, after tampering by somebody who lacks the node's key. */
 import {
   appendFileSync,
   cpSync,
@@ -46,7 +46,7 @@ test('a log that nobody has touched is whole, and verify says whose key has sign
 });
 
 test('what cannot be read is named with its cause, and is not taken for a missing log or missing heads', async () => {
-  // A link to itself fails as a folder without permission does, and also for root.
+  // A symlink loop stands in for a folder without read permission, because it fails for root too.
   const closed = path.join(folder, 'held');
   symlinkSync(closed, closed);
   for (const words of [

@@ -1,4 +1,4 @@
-/** What a command prints of the troubles of its bus. */
+/** How a command reports errors of the bus. */
 import { expect, test } from 'vitest';
 import { commandBus } from '#actors/bus/command-access.ts';
 import { TOPICS } from '#proto/wire/topics.ts';

@@ -50,7 +50,7 @@ const letter = (code: string, offset: number, text: string) => ({
   },
 });
 
-/** Runs a command; what it wrote and its exit code. */
+/** Runs a `dlq` command, and returns its output and exit code. */
 const dlq = async (...args: string[]) => {
   const out: string[] = [];
   const err: string[] = [];
@@ -161,7 +161,7 @@ test('a message that four refused is replayed once, and none of its letters agai
   await bus.publish(refused);
   await bus.close();
   const dry = await dlq('replay', '--all', '--dry-run');
-  expect(dry.out).toMatch(/4 would be replayed/); // and the malformed one from before
+  expect(dry.out).toMatch(/4 would be replayed/); // This includes the earlier malformed one.
   expect((await dlq('replay', '--all')).out).toMatch(/4 replayed, 0 refused/);
   expect((await dlq('replay', '--all')).out).toMatch(/0 replayed, 0 refused/);
   expect((await dlq('list')).out).toMatch(/no dead letters/);
@@ -263,7 +263,7 @@ test('a replay goes in parts that a bus can take, and again where it was away fo
   expect(refused.map(({ outcome }) => outcome.outcome)).toEqual(letters.map(() => 'unavailable'));
 });
 
-/** Nobody consumes dead letters, so their topic is full from some day on. */
+/** Nothing consumes dead letters, so their topic eventually fills up. */
 const withFullTopic = async () => {
   const { path: dataDir, remove } = temporaryFolder();
   const bus = openEmbedded({

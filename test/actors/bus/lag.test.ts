@@ -30,7 +30,7 @@ test('the lag of a consumer that asks for nothing more grows with its topic', as
       value: new Uint8Array(1),
     }));
   await bus.publish(some(3));
-  expect(told).toEqual([]); // nobody reads it
+  expect(told).toEqual([]); // The topic has no consumer yet.
   const page = await bus.fetch(topic, 'validator-v1', [], 2);
   if (page.outcome !== 'ok') throw new Error(page.outcome);
   lags.reached(topic, 'validator-v1', page.positions);

@@ -23,7 +23,7 @@ test('the trace of whoever publishes is a header of the record, and whoever read
   ] as const) {
     const { traceparent } = await read(header);
     expect(traceparent).toMatch(new RegExp(`^00-${digit.repeat(32)}-[0-9a-f]{16}-01$`));
-    // The step of the bus that wrote the record is what caused the reading of it; its span comes after what it says.
+    // The publish span is the parent of the read span. A step's span is recorded after its messages are sent, so the test polls.
     const { published, reading } = await until(async () => {
       const own = await system.inside.spansOf(digit.repeat(32));
       const published = own.find(({ kind }) => kind === 'publish');

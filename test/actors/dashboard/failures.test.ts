@@ -5,7 +5,7 @@ import { PATIENCE_MS, visit, WITH_BROWSER } from './visit.ts';
 
 const { host, newPage } = visit(3);
 
-/** Lets the page's time pass, while the node's stream goes on, until the page has that text or has lost it. */
+/** Advances the page's clock, with the live stream running, until `text` appears (or disappears, if `isShown` is false). */
 const passUntil = (page: Page, text: string | RegExp, isShown = true): Promise<void> => {
   const look = async (): Promise<boolean> => {
     host().tell({});
@@ -40,7 +40,7 @@ test(
     const dialog = page.getByRole('dialog');
     await dialog.getByLabel('Name').fill('ann');
     await dialog.getByLabel('Password').fill('correct horse battery');
-    // A routed response would get the usual words of its status.
+    // `page.route` would add the standard status text, so `fetch` is replaced instead.
     await page.evaluate("void (fetch = async () => new Response('<html>', { status: 504 }))");
     await dialog.getByRole('button', { name: 'Log in', exact: true }).click();
     expect(await dialog.getByRole('alert').textContent()).toContain('504');

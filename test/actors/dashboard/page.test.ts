@@ -1,4 +1,4 @@
-/** The page in a browser, over an API whose answers are made up: that of a node with accounts, and very much to show. */
+/** The dashboard in a browser, against a fake API of a node with accounts and a lot of data. */
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { gotoLive, hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
@@ -87,7 +87,7 @@ test.skipIf(!hasBrowser)(
       await page.clock.runFor(1000);
     }
     const asked = host.asked.slice(before.asked);
-    // The lists at most every five seconds, the gravest attack every ten, the chart every thirty.
+    // The page refreshes the lists at most every 5 seconds, the most severe attack every 10, and the chart every 30.
     expect(asked.length).toBeLessThan(32);
     expect(asked.filter((path) => path === '/anomalies').length).toBeGreaterThan(5);
     expect(host.sentBytes() - before.bytes).toBeLessThan(2 << 20);

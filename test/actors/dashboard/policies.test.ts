@@ -28,7 +28,7 @@ test.for(['removed', 'expired'])(
       policy = { ...policy, active: false, status: end };
       for (let second = 0; second < 6; second += 1) host().tell({ policies: 501 });
     } else {
-      // No counter changes, so only the time tells.
+      // No counter changes on expiry, so the page has to notice it by its clock.
       await page.route('**/api/v1/{live,dashboard/overview}', (route) => route.abort());
       await page.clock.fastForward(2 * policy.ttlS * 1000);
     }

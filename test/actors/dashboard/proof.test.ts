@@ -1,4 +1,4 @@
-/** What the page finds out about a policy with the cryptography of a browser. */
+/** The page verifies a policy's proof with the browser's cryptography. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { checkPolicy, type ShownPolicy } from '#actors/dashboard/page/proof/check.ts';

@@ -1,4 +1,4 @@
-/** What the page says, computed from facts. */
+/** The texts that the dashboard derives from the API's data. */
 import { expect, test } from 'vitest';
 import { type Answering, attacksOf, type Reported } from '#actors/dashboard/page/words/attacks.ts';
 import { deed } from '#actors/dashboard/page/words/deeds.ts';

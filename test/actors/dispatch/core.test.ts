@@ -26,7 +26,7 @@ const genesis: Genesis = testGenesis();
 const committee = genesisCommittee(genesis, crypto);
 const trust = { committee, crypto };
 
-/** The key of the validator that leads view 1, and one of another. */
+/** Of these keys, `leader` is the one that leads view 1, and `other` is another one. */
 const validators = [keys.v1, keys.v2, keys.v3, keys.v4];
 const leader = validators.find(
   (key) => hex(crypto.sha256(key.publicKey)) === leaderOf(committee, 1),
@@ -116,7 +116,7 @@ test('the proposer publishes a policy at once, with a proof from the genesis alo
   const one = await world();
   const host = await dispatchOf(one, leader, freshFolder());
   grow(one.chain, undefined, [anomalyTx()]);
-  // Without a timer: that of a busy thread is late.
+  // The clock is not advanced: publishing must not wait for a timer, which fires late on a busy thread.
   host.work();
   const [event] = policiesOn(one.bus);
   expect(event).toMatchObject({ action: 'add', effectiveHeight: 1, expirationHeight: 0 });
@@ -165,7 +165,7 @@ test('what stands on the topic with a valid proof is not published again', async
   expect(right.state.cursor).toBe(1);
 });
 
-/** Signatures that a validator verifies of a block with so many policies, which another one has published. */
+/** Counts the signatures that a validator verifies when another one has published a block's `policies` policies. */
 const verifiedOf = async (policies: number): Promise<number> => {
   const one = await world();
   let count = 0;
@@ -195,7 +195,7 @@ test('of the policies of a block each is verified, and the certificates and the 
   expect(await verifiedOf(5)).toBe(one + 4 + 1);
 });
 
-/** A block with so many policies, as its proposer has published them. */
+/** Commits a block with `policies` policies, and lets its proposer publish them. */
 const publishedOf = async (policies: number): Promise<World> => {
   const one = await world();
   const host = await dispatchOf(one, leader, freshFolder());

@@ -18,7 +18,7 @@ import { recorder } from '#runtime/recorder.ts';
 import { keys } from '#test/kit/chain/chain-genesis.ts';
 import { committedPolicy, genesis, orderedPolicy, updateOf } from './policies.ts';
 
-/** What the backend has counted: nothing. */
+/** Backend counters that are all zero. */
 const COUNTED = { packets: NO_PACKETS, effects: new Map() };
 const policy = committedPolicy();
 const core = createCore(crypto);
@@ -37,7 +37,7 @@ beforeEach(() => {
   agent = began();
 });
 
-/** Records arrive; the backend answers; what came of it is saved. Returns the acks. */
+/** Delivers the records, answers for the backend and completes the save. Returns the acks. */
 const receive = (values: Uint8Array[], atMs = NOW_MS, outcome?: Applied) => {
   const { state, fx } = agent;
   const records = values.map((value) => ({
@@ -336,7 +336,8 @@ test('a removal that the firewall refuses is acknowledged as failed, and as done
     const said = (save?.argument as Commands['save'] | undefined)?.acks ?? [];
     return said.map((ack) => decodeAck(ack.bytes)).map((ack) => ack.ok && ack.value.result);
   };
-  // Begun before the removal; not equal yet; done; and nothing is said twice.
+  // Of four reconciliations, the first began before the removal and the second still finds a difference. The third acknowledges the
+  // removal, and the fourth does not repeat that.
   expect(compared(held, true)).toEqual([]);
   expect(compared([], false)).toEqual([]);
   expect(compared([], true)).toEqual(['applied']);

@@ -1,4 +1,4 @@
-/** An operator's orders: words to rules, objections before the signature, and what the bus says of their state. */
+/** An operator's orders: parsing arguments into rules, the checks before signing, and reading their status from the bus. */
 import { expect, test } from 'vitest';
 import { config } from '#actors/enforcer/config.ts';
 import {
@@ -291,7 +291,7 @@ test('what stands is what the bus proves, less what was removed or has ended', a
   const first = standing.filter(({ id }) => id === 'policy-1');
   expect(stillBlocking(first, standing).map(({ id }) => id)).toEqual(['policy-2']);
   expect(stillBlocking(standing, standing)).toEqual([]);
-  // Agents took out what an allowance touches, and its end brings nothing back.
+  // Agents remove the blocks that an allowance overlaps, and do not restore them when it ends.
   const allowed = { ...first[0]!, id: 'allowed', action: 'allow' };
   expect(stillBlocking([allowed], [...standing, allowed])).toEqual([]);
   expect(stillBlocking(first, [...standing, allowed])).toEqual([]);

@@ -1,4 +1,4 @@
-/** A dry run of an order says what the real run would meet. */
+/** A dry run of an order reports the problems that a real run would have. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';

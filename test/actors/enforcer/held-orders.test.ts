@@ -39,7 +39,7 @@ const operator = { genesis, chainTrust, key: keys.operator, keyFile: '' };
 let embedded: Bus;
 
 beforeEach(() => {
-  // A command signs by the clock of its machine, which has to be that of the chain.
+  // A command timestamps its order with the system clock, which must match the test chain's time.
   vi.useFakeTimers({ toFake: ['Date'], now: genesis.timeMs });
   embedded = openOrderBus();
 });
@@ -93,7 +93,7 @@ test('a block beyond a cap of the agent is said to be held, with the command tha
   expect(out).toContain('agent-1: held (too-many-active: 1 of at most 1)');
   expect(out).toContain(`node runtime decisions approve <topology> ${beyond.policy_id}`);
   expect(out).not.toContain('failed');
-  // Nobody is blocked yet, and a script must not go on as if.
+  // Nothing is blocked yet, so the exit code must not tell a script that it is.
   expect(code).toBe(1);
 });
 

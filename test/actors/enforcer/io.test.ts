@@ -1,4 +1,4 @@
-/** The agent's contact with the world outlives a failure of its own. */
+/** The agent's io adapter keeps working after one of its operations has failed. */
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { config } from '#actors/enforcer/config.ts';

@@ -22,7 +22,7 @@ const place = {
   [DLQ_HEADERS.offset]: '0',
 };
 
-/** What is printed of an order that gets so many dead letters, and perhaps a commit two seconds later. */
+/** Returns the output for an order that gets `letters` dead letters and, if `commits`, a commit two seconds later. */
 const printed = async (
   letters: number,
   commits: boolean,

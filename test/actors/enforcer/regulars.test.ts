@@ -1,8 +1,8 @@
-/** Who passes rate limits for having sent datagrams for minutes. */
+/** Regulars are addresses that have sent datagrams for minutes. They are exempt from rate limits. */
 import { expect, test } from 'vitest';
 import { regulars, TALKER_MS } from '#actors/enforcer/backends/regulars.ts';
 
-/** The second at which an address becomes a regular, if the firewall notes it in these seconds and the agent looks every 30. */
+/** Returns the second in which an address becomes a regular. The firewall sees it when `isNoted`, and the agent polls every 30 s. */
 const regularAtS = (isNoted: (second: number) => boolean): number | undefined => {
   const known = regulars();
   let expiresMs = 0;

@@ -1,4 +1,4 @@
-/** What an agent does not do by itself: beyond its caps it holds, asks and waits; what it does not know it refuses. */
+/** An agent holds policies beyond its caps until they are approved, and refuses those that it does not understand. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -73,7 +73,7 @@ test.each([
     letThrough(second.policyId);
     await agent.tell({ kind: 'tick' });
     expect(agent.acks()).toEqual(['applied']);
-    // A cap speaks against new policies: a newer proof of one in force changes nothing.
+    // Caps apply only to new policies, so a newer proof of an active policy changes nothing.
     await agent.receive(updateOf(first, { commitProof: first.later }));
     expect(agent.acks()).toEqual([]);
   },
@@ -104,7 +104,7 @@ test('at its cap an agent takes a policy as soon as the time of another one is o
   const agent = await begin({ activeMax: 1 });
   await agent.receive(updateOf(brief));
   home.nowMs = brief.state.expiresMs;
-  // Its ticks are a second apart; nobody judges a policy again that was held.
+  // No tick has removed the expired policy yet. It must not count, because a held policy is not evaluated again.
   await agent.receive(updateOf(second));
   expect(agent.acks()).toEqual(['applied', 'applied']);
 });

@@ -1,4 +1,4 @@
-/** Devices that report to their service all day are told from malware by the form of their words, and by nothing less. */
+/** Only the format of their payload distinguishes appliances that report to their service all day from malware. */
 import { expect, test } from 'vitest';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';

@@ -152,7 +152,7 @@ test.each([
 
 const DATA = '\x17\x03\x03';
 
-/** `ticketBytes`: what the server says between the client's keys and its request. */
+/** `ticketBytes` is the size of the session tickets that the server sends between the handshake and the request. */
 const postOverTls =
   (ticketBytes: number, requestBytes = 1_200) =>
   (line: Talk) => {
@@ -210,7 +210,7 @@ test('an internal flood of empty connections at a server in use is reported no l
   expect(await alertS(APPLICATION)).toBeLessThanOrEqual(await alertS(STRANGER));
 });
 
-/** `lastBytes`: 28 lets the client in, and 52 refuses it. */
+/** `lastBytes` is the size of the server's last message: 28 accepts the login, and 52 refuses it. */
 const overSsh = (lastBytes: number) => (line: Talk) => {
   line.say('client', 22, 'SSH-2.0-OpenSSH');
   line.say('server', 41, 'SSH-2.0-OpenSSH');

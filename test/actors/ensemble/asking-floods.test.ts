@@ -1,4 +1,4 @@
-/** Floods of questions that are answered: what they ask for is dear to the server, and of no use to anybody. */
+/** Floods of requests that the server does answer, but that are expensive for it and useless to the client. */
 import { expect, test } from 'vitest';
 import { lookUp } from '#test/lab/names.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
@@ -13,7 +13,7 @@ const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[
   return incidents.map(({ threat }) => threat);
 };
 
-/** One client has 90 conversations over TLS a second, in each of which it asks for so many bytes. */
+/** One client makes 90 TLS handshakes a second. After each it sends a request of `asked` bytes, or none if that is 0. */
 const keys = (asked: number) => (scene: Scene) => {
   const ends = { client: scene.inside(30), server: scene.inside(20), port: 443, tripUs: 300 };
   for (let i = 0; i < 1_200; i += 1) {
@@ -33,7 +33,7 @@ test('who exchanges keys with a server and wants nothing is a flood, and a proxy
   expect(await threatsOf(keys(700))).toEqual([]);
 });
 
-/** One stranger asks for everything about a name, twenty times a second, and gets so many bytes each time. */
+/** An external host sends twenty DNS ANY queries a second, and each response has `answerBytes` bytes. */
 const everything = (answerBytes: number) => (scene: Scene) => {
   const ends = { client: scene.outside(), server: scene.inside(20), port: 53 };
   for (let i = 0; i < 500; i += 1) {
@@ -52,7 +52,7 @@ test('a name server that is made to send large answers to somebody else is found
   expect(await threatsOf(everything(200))).toEqual([]);
 });
 
-/** Resolvers ask a name server 600 names a second, of which this share does not exist. */
+/** Resolvers send a name server 600 queries a second, of which `lostShare` are for nonexistent names. */
 const names = (lostShare: number) => (scene: Scene) => {
   const resolvers = Array.from({ length: 60 }, () => scene.outside());
   const server = scene.inside(20);

@@ -1,4 +1,4 @@
-/** Hosts that have hundreds of attempts on their way at any moment, such as a recursive resolver. */
+/** Hosts that have hundreds of requests in flight at any moment, such as a recursive resolver. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { threatsOf } from '#test/kit/traffic/staged.ts';

@@ -1,4 +1,4 @@
-/** While a host is flooded, an honest client goes on to use it. Whatever the flood is made of, the client is not taken for its source. */
+/** A legitimate client that keeps using a flooded host is not taken for the source, whatever the kind of flood. */
 import { expect, test } from 'vitest';
 import { formatIp } from '#proto/ip.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
@@ -37,6 +37,6 @@ test.each([
   const { incidents } = await judgeVariant({ ...flood, make }, 'development', variant, false);
   expect(incidents.map(({ threat }) => threat).join()).toMatch(/dos/);
   expect(incidents.map(({ source }) => source)).not.toContain(honest);
-  // Its handshakes prove nobody else's address either.
+  // The client's handshakes must not count as proof that the flood's source address is real.
   expect(incidents.map(({ action }) => action)).not.toContain('drop');
 });

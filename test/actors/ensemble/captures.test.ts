@@ -5,7 +5,10 @@ import type { Threat } from '#proto/threats.ts';
 import { dataDir, hasData } from '#test/kit/traffic/data.ts';
 import { packetsOf, runCapture, withScan } from '../../../bench/detection/captures.ts';
 
-/** Its collection shows odd HTTP by it, and calls it benign: a host reports to the made-up addresses of a server without a name. */
+/**
+ * Its data set labels this capture benign, as an example of odd HTTP. But in it a host posts to random-looking paths of a server
+ * without a name.
+ */
 const INFECTED = 'benign__zeek__no_crlf';
 
 /** Captures of attacks, and what must be published of them by rules and math alone. */
@@ -41,7 +44,7 @@ const ATTACKS: readonly (readonly [string, readonly Threat[]])[] = [
   [INFECTED, ['malware_c2']],
 ];
 
-/** Of `withScan`. */
+/** The source of the scan that `withScan` adds. */
 const SCANNER = '198.51.100.66';
 
 const folder = path.join(dataDir, 'pcap');
@@ -50,7 +53,7 @@ const packets = (name: string) =>
   packetsOf(path.join(folder, files.find((file) => file.startsWith(name)) ?? name));
 
 const runs = new Map<string, ReturnType<typeof runCapture>>();
-/** What is published of a capture; each is read once for all tests. */
+/** Returns the detections of a capture. They are cached, so each capture is read only once. */
 const toldOf = async (name: string) => {
   const run = runs.get(name) ?? runCapture(packets(name), { ml: false });
   runs.set(name, run);
@@ -64,7 +67,7 @@ describe.skipIf(!hasData)('captures, by rules and math alone (needs the data fol
     const incidents = told.filter(({ payload }) => payload.previous === '');
     expect(incidents).toHaveLength(1);
     expect(threats).toContain(incidents[0]?.payload.type);
-    // It grows, it is not repeated: at most at fourfold steps.
+    // An incident is reported again only when it has grown at least fourfold.
     expect(told.length).toBeLessThanOrEqual(1 + Math.log2(packets(name).count) / 2);
   });
 
@@ -76,7 +79,7 @@ describe.skipIf(!hasData)('captures, by rules and math alone (needs the data fol
     );
     expect(await spoofable('ddos_udp_amp__packet__amp.UDP.isakmp')).not.toContain(false);
     expect(await spoofable('port_scan__pcaphunt__ps-tcp_syn')).not.toContain(false);
-    // Ten guesses a minute are known to the rules alone; at twenty a second, statistics agree.
+    // Only the rules detect ten guesses a minute. At twenty a second, the statistical engine agrees.
     expect(await spoofable('brute_force__zeek__bruteforce')).not.toContain(false);
     expect((await spoofable('brute_force__pcaps__ftp-crack')).at(-1)).toBe(false);
   });

@@ -20,7 +20,7 @@ type Service = {
   /** The status of the response to the stranger's request `k`. */
   readonly status?: (k: number) => number;
   readonly tripUs?: number;
-  /** The server answers one in so many connections, and closes the others at once. */
+  /** The server answers one in `oneIn` connections, and closes the others at once. */
   readonly oneIn?: number;
 };
 
@@ -213,7 +213,7 @@ test.each<[string, string, readonly Phase[]]>([
   expect(await actionsOf(phases(...all))).toEqual([action]);
 });
 
-/** After a quiet time, the clients behind one address reconnect so many times a second in all. */
+/** After a quiet time, the clients behind one address make `perSecond` new connections a second. */
 const reconnecting =
   (request: string, perSecond: number, waitMs: number) =>
   (scene: Scene): void => {

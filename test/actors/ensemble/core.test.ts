@@ -150,7 +150,7 @@ test('an incident that is remembered cites its first telling, however many come 
   expect(sizeOf(h.state.outbox.ids)).toBeLessThanOrEqual(32);
 });
 
-/** One batch with the scans of so many hosts; returns what it led to. */
+/** Sends one batch with scans by `hosts` hosts, and returns the effects. */
 const scansAtOnce = (h: Host, hosts: number): Recorded[] => {
   const one = windowOf(A);
   const windows = new Uint8Array(hosts * WINDOW.size);

@@ -1,4 +1,4 @@
-/** Packets that no system sends by itself, and the connections that look like them. */
+/** Crafted packets that no ordinary network stack sends, and legitimate connections that resemble them. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { TCP } from '#test/lab/packet.ts';
@@ -15,7 +15,7 @@ const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[
   return incidents.map(({ threat }) => threat);
 };
 
-/** Five segments of a colleague to as many ports of one host. */
+/** An internal host sends a segment with these flags to each of five ports of another host. */
 const probes = (flags: number) => (scene: Scene) => {
   for (const [i, toPort] of [22, 25, 80, 139, 443].entries()) {
     scene.packets.push({
@@ -32,7 +32,7 @@ test('five segments that neither begin a connection nor belong to one are a scan
   expect(await threatsOf(probes(fin | ack))).toEqual([]);
 });
 
-/** A host that seems to call itself, as anybody can make it look. */
+/** Spoofed packets whose source address equals their destination, as in a LAND attack. */
 const itself = (toPort: number) => (scene: Scene) => {
   const host = scene.inside(20);
   for (let i = 0; i < 6; i += 1) {
@@ -48,7 +48,7 @@ test('a port that calls itself is an attack, a program that calls another one on
   expect(await threatsOf(itself(445))).toEqual([]);
 });
 
-/** Calls of a server that greets first. */
+/** A silent client opens 200 connections to an SSH server, which sends its banner. They stay open if `isKept`. */
 const greeted = (isKept: boolean) => (scene: Scene) => {
   const ends = { client: scene.outside(), server: scene.inside(20), port: 22, tripUs: 9_000 };
   for (let i = 0; i < 200; i += 1) {

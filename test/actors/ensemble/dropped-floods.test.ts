@@ -1,4 +1,4 @@
-/** A rate limit lets connections pass that were completed, so floods over them end only with a drop. Who is dropped, and who never is. */
+/** Rate limits let established connections pass, so only a drop stops a flood over them. These tests check which sources get one. */
 import { expect, test } from 'vitest';
 import type { Address } from '#test/lab/packet.ts';
 import { scenarioNamed, make as staged } from '#test/lab/scenarios.ts';
@@ -25,7 +25,7 @@ const OVER_TLS = [SECRET, SECRET];
 const IN_PLAIN = ['GET /disk.img HTTP/1.1', 'HTTP/1.1 206 Partial Content'];
 const UPLOADS = ['PUT /disk.img HTTP/1.1', 'HTTP/1.1 204 No Content'];
 
-/** 1,000 requests a second for three seconds, so many over each connection. */
+/** Sends 1,000 requests a second for three seconds, `each` of them per connection. */
 const asking =
   (client: Address, sizes: Sizes, each: number, idleS = 0, texts = IN_PLAIN) =>
   (scene: Scene): void => {
@@ -76,7 +76,7 @@ const pausing =
     }
   };
 
-/** Requests that never end, over so many connections. */
+/** Opens `count` connections whose requests are never completed. */
 const waiting =
   (client: Address, count: number) =>
   (scene: Scene): void => {
@@ -116,7 +116,7 @@ const besideReader =
     attack(scene);
   };
 
-/** Whoever forges an address writes one side of the conversation, and nobody answers him. */
+/** Keeps only the client's side of the attack, which is all that a spoofing sender can produce. */
 const forged =
   (attack: (scene: Scene) => void) =>
   (scene: Scene): void => {
@@ -125,7 +125,7 @@ const forged =
     scene.packets.splice(0, scene.packets.length, ...sent);
   };
 
-/** Every `nth` segment with the attacker's payload is captured so many times. */
+/** Every `nth` segment with the attacker's payload is captured `times` times. */
 const captured =
   (nth: number, times: number, attack: (scene: Scene) => void) =>
   (scene: Scene): void => {
@@ -155,7 +155,7 @@ const besidePartner =
     }
   };
 
-/** The same address has asked for the health of the server before, each time in the same way. */
+/** The same address has sent identical health checks to the server before. */
 const afterChecks =
   (work: (scene: Scene) => void) =>
   (scene: Scene): void => {

@@ -1,4 +1,7 @@
-/** Clients who never stop, never hang up, mistype or never answer, and a scanner who asks again: who of them is an attacker. */
+/**
+ * Tells attackers from legitimate clients that never pause, never disconnect, mistype passwords or never respond. It also covers a
+ * scanner that retries.
+ */
 import { expect, test } from 'vitest';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
@@ -39,7 +42,7 @@ test('programs that ask a server over TLS without a pause are its clients, as th
   expect(await threatsOf(visitors(4e6))).toEqual([]);
 });
 
-/** Four connections a second to a service, in which nobody says a word. */
+/** A client opens four connections a second, in which neither side sends any payload. */
 const callers = (isClosed: boolean) => (scene: Scene) => {
   const ends = { client: scene.outside(), server: scene.inside(20), port: 79, tripUs: 9_000 };
   for (let i = 0; i < 240; i += 1) {
@@ -71,7 +74,7 @@ test('a scan of datagrams is one, though each port is asked three times', async 
   expect(threats).toEqual(['port_scan']);
 });
 
-/** A firm's directory, which a wiki asks about each login; so many names are refused before one is taken. */
+/** A wiki checks each login against an LDAP server. `refused` binds fail, and then one succeeds if `isTakenAtLast`. */
 const directory = (refused: number, isTakenAtLast: boolean) => (scene: Scene) => {
   const ends = { client: scene.inside(30), server: scene.inside(20), port: 389, tripUs: 400 };
   for (let i = 0; i < 60; i += 1) {

@@ -1,4 +1,4 @@
-/** `explain` and `replay` as they are typed: how it finds the node, and what it says where there is none to ask. */
+/** The commands `explain` and `replay`: how they find the node, and what they print if there is none. */
 import { mkdirSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -21,7 +21,7 @@ import { actorNode } from '#test/kit/actors/snapshots.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { anomalyOf } from './explained-incidents.ts';
 
-/** What is printed, without loading the commands of all actors. */
+/** Runs the command directly, to avoid loading those of all actors, and returns its output. */
 const typed = async (args: string[], json = false, command: Command = commands.explain) => {
   const said = { out: '', err: '' };
   const into = (name: 'out' | 'err') => ({
@@ -40,7 +40,7 @@ const policy = {
   ...{ status: 'active', offence: 0, anomaly: '', height: 7, committedMs: 1000, rule: '{}' },
   ...{ expiresMs: 9e12, enforcement: null, acks: [] },
 };
-/** What one engine said of a window, as a detector signs it. */
+/** An anomaly, as a detector would sign it, that rests on one engine's opinion of a window. */
 const anomaly = (() => {
   const settings = config.parse({});
   const opinion = { engine: 'math', score: 0.95, confidence: 0.9, reasons: [] } as const;

@@ -1,4 +1,4 @@
-/** What `explain` says that a decision rests on, and what undoes it. */
+/** What `explain` gives as the grounds for a decision, and as the way to undo it. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { explain } from '#actors/ensemble/explain/explanation.ts';

@@ -58,7 +58,7 @@ test.skipIf(!hasTshark).for([
     const then = packets
       .map((one, k) => ({ ...one, number: k + 1, ms: Math.floor(one.timeUs / 1000) }))
       .filter(({ ms }) => ms >= fromMs && ms <= toMs);
-    // Of a flood from forged addresses, the answers go to bystanders.
+    // In a spoofed flood the responses go to bystanders, so only the packets to the target are expected.
     const isSought = ({ isAttack, to }: (typeof then)[number]): boolean =>
       isAttack && (last.payload.src_ip !== '' || formatIp(to) === last.payload.dst_ip);
     const attack = then.filter(isSought).map(({ number }) => number);

@@ -1,4 +1,4 @@
-/** `explain` on incidents of every kind, whole and with parts that nobody knows. */
+/** `explain` on incidents of every kind, with complete and with missing data. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { commands as enforcing } from '#actors/enforcer/cli.ts';
@@ -258,7 +258,7 @@ test('the commands are understood as they stand', async () => {
       ...{ out: () => {}, err: () => {}, json: false },
       topology: async (...given: unknown[]) => void asked.push(given),
     } as unknown as CliIo;
-    // Arguments are read first, then the topology; without one nothing happens.
+    // Arguments are parsed before the topology is loaded, so this exit code shows that they were accepted.
     expect(await commands[name!]!.run(args, io), command).toBe(EXIT.configuration);
     expect(asked).toEqual([['site.yaml', ['a.b=1']]]);
   }
@@ -272,7 +272,7 @@ const apiOf = (anomalies: readonly KnownAnomaly[], policies: readonly KnownPolic
     const list = lists[name as keyof typeof lists];
     if (list === undefined) return { status: 503, body: { detail: 'nobody is here' } };
     if (id === undefined) {
-      // Two pages, so that whoever reads only the first finds half.
+      // The list has two pages, so a client that ignores `next` misses half of it.
       const half = Math.ceil(list.length / 2);
       const isSecond = path.includes('before=');
       const next = isSecond ? null : `/api/v1/${name}?before=1`;

@@ -1,4 +1,4 @@
-/** The lab as a router and the logs of Zeek and Suricata tell of it: flows without words, in the order of their ends. */
+/** The lab's scenarios as router exports and as Zeek and Suricata logs: flows without payload, ordered by their end. */
 import { describe, expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import {
@@ -27,7 +27,7 @@ const judged = (toldBy: Teller, name: string, variant = 1, make = scenarioNamed(
 
 const incidentsOf = async (toldBy: Teller, habit: Habit) => {
   const { incidents } = await judged(toldBy, 'coffee-break', 1, (scene) => {
-    // The router has told of others before.
+    // An earlier flow shows that the exporter was already running.
     const ends = { client: scene.inside(2), server: scene.inside(3), port: 443 };
     exchange(scene, { ...ends, atUs: scene.beganUs - 100e6 }, 500, 5_000);
     habit(scene, scene.beganUs);
@@ -39,7 +39,7 @@ const threatsOf = async (toldBy: Teller, habit: Habit): Promise<string[]> => [
   ...new Set((await incidentsOf(toldBy, habit)).map(({ threat }) => threat)),
 ];
 
-/** So many packets a second between these seconds, all alike. */
+/** Sends `perSecond` identical packets a second from `fromS` to `toS`. */
 const steady = (
   { packets, beganUs }: Scene,
   [fromS, toS]: readonly [number, number],
@@ -55,7 +55,7 @@ const tunnel: Habit = (scene) => {
   const [here, there] = [scene.inside(1), scene.outside()];
   const ports = { fromPort: 51_820, toPort: 51_820, protocol: UDP, payload: 1_200 };
   steady(scene, [0, 130], 2, { ...ports, from: here, to: there });
-  // This direction is told half a minute after the other one.
+  // This direction is exported half a minute after the other one.
   steady(scene, [30, 130], 300, { ...ports, from: there, to: here });
 };
 
@@ -79,7 +79,7 @@ type Held = {
   readonly addresses: number;
   readonly port: number;
   readonly connections: number;
-  /** Between their beginnings, and until the first one ends. */
+  /** `gapUs` is the time between the starts of two connections, and `endUs` the time until the first one ends. */
   readonly gapUs: number;
   readonly endUs: number;
   readonly answerBytes: number;
@@ -106,20 +106,20 @@ const lastWords = endingAtOnce({
   ...{ gapUs: 100_000, endUs: 90e6, answerBytes: 200 },
 });
 
-/** A web server that stops ends the connections of so many addresses, which they have opened over minutes. */
+/** A web server shuts down, and closes the connections that `addresses` clients have opened over minutes. */
 const shutdown = (addresses: number): Habit =>
   endingAtOnce({
     ...{ addresses, port: 443, connections: 1_000 },
     ...{ gapUs: 200_000, endUs: 230e6, answerBytes: 9_000 },
   });
 
-/** Host 13 sends to host 12 between these seconds. */
+/** Host 13 streams video to host 12 during this range of seconds. */
 const pictures = (scene: Scene, during: readonly [number, number], perSecond: number): void => {
   const ends = { from: scene.inside(13), to: scene.inside(12), fromPort: 6_970, toPort: 50_000 };
   steady(scene, during, perSecond, { ...ends, protocol: UDP, payload: 1_400 });
 };
 
-/** The connection that has asked for the pictures is closed after them. */
+/** The RTSP connection that requested the video is closed after the stream ends. */
 const watching: Habit = (scene, atUs) => {
   const line = talk(scene, { client: scene.inside(12), server: scene.inside(13), port: 554, atUs });
   line.open();

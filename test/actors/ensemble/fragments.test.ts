@@ -11,7 +11,7 @@ type Datagram = Omit<LabPacket, 'timeUs'>;
 const FULL = 1_480;
 const LASTS_S = 10;
 
-/** So many datagrams a second, each with later fragments of these sizes. */
+/** Sends `perSecond` datagrams a second, each followed by further fragments of the given sizes. */
 const send = (
   scene: Scene,
   datagram: Datagram,
@@ -37,7 +37,7 @@ const back = ({ from, to, fromPort = 0, toPort = 0, protocol }: Datagram): Datag
   ...{ from: to, to: from, fromPort: toPort, toPort: fromPort, protocol, icmpType: 0 },
 });
 
-/** From a host outside to one inside. */
+/** A datagram from an external host to an internal one. */
 const between = ({ outside, inside }: Scene, protocol: number, toPort = 0): Datagram => ({
   ...{ from: outside(), to: inside(7), protocol, fromPort: toPort === 0 ? 0 : 40_000, toPort },
 });

@@ -1,4 +1,4 @@
-/** Passwords that are guessed where no single address is in a hurry, or over datagrams, whose sender may be forged. */
+/** Password guessing that is slow at each single address, or that uses UDP, where the source may be spoofed. */
 import { expect, test } from 'vitest';
 import { UDP } from '#test/lab/packet.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
@@ -54,7 +54,7 @@ test('seven different passwords within half a minute are guessed, one that is wr
   expect(await tried(() => 'secret')).toEqual([]);
 });
 
-/** Thirty connections, in which the server says two bytes, and two more. */
+/** Thirty failed SOCKS5 logins. `chosen` is the server's first reply, which selects the authentication method. */
 const proxy = (chosen: string) => (scene: Scene) => {
   const ends = { client: scene.outside(), server: scene.inside(20), port: 1080 };
   for (let i = 0; i < 30; i += 1) {
@@ -125,7 +125,10 @@ test('who tries one community of SNMP after the other guesses, and who looks aft
   expect(await asked(2)).toEqual([]);
 });
 
-/** A session each second. `keys`: the segments in which the server hands over its part of the keys. `last`: its answer to the password. */
+/**
+ * One SSH session a second. `keys` has the segment sizes of the server's key exchange, and `last` is the size of its reply to the
+ * password.
+ */
 const sshSessions = (keys: readonly number[], last: number, offer?: string) => (scene: Scene) => {
   const ends = { client: scene.inside(30), server: scene.inside(20), port: 22 };
   for (let i = 0; i < 30; i += 1) {

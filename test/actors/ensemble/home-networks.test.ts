@@ -67,7 +67,7 @@ const caching: Stage = (scene) => {
   }
 };
 
-/** Each prefix has only one host that tries. */
+/** Only one host in each prefix makes failing connection attempts. */
 const outage: Stage = ({ rng, beganUs, packets, inside, outside }) => {
   for (let k = 0; k < 150; k += 1) {
     const ends = { from: inside(1 + (k % 3)), to: outside(), fromPort: ephemeral(rng) };

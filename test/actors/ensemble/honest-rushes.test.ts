@@ -1,4 +1,4 @@
-/** What looks like an attack for some minutes, in networks where everybody is honest; and the attacks that look like it. */
+/** Legitimate traffic that resembles an attack for some minutes, and the attacks that it resembles. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
@@ -16,7 +16,7 @@ const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[
   return incidents.map(({ threat }) => threat);
 };
 
-/** Forty questions of a page at once, which are all refused. */
+/** A web page sends forty requests at once, and all are refused. */
 const refused = (headerOf: (i: number) => string) => (scene: Scene) => {
   const ends = { client: scene.inside(30), server: scene.inside(20), port: 3000, tripUs: 900 };
   for (let i = 0; i < 40; i += 1) {
@@ -38,7 +38,7 @@ test('a page whose ticket has run out guesses no passwords, forty different ones
 
 const SYN = { protocol: TCP, payload: 0, window: 64_240 };
 
-/** One attempt, and the answer to it. */
+/** Adds one connection attempt and its response. */
 const knock = (
   scene: Scene,
   timeUs: number,
@@ -54,7 +54,7 @@ const knock = (
   scene.packets.push({ ...SYN, ...end, timeUs: timeUs + 500 });
 };
 
-/** A balancer that tests forty servers by half a connection, each second; of so many the port is open. */
+/** A load balancer checks forty servers each second with half-open connections. The port is open on `open` of them. */
 const checks = (open: number) => (scene: Scene) => {
   for (let second = 0; second < 20; second += 1) {
     for (let i = 0; i < 40; i += 1) {
@@ -82,7 +82,7 @@ test('clients whose server has ended try again, and do not flood it', async () =
 
 const at = (text: string): Address => parseIp(text) ?? new Uint8Array(16);
 
-/** Two hundred and sixty machines want an address within a minute. */
+/** 260 machines request an address by DHCP within a minute. */
 const joining = (areReal: boolean, network: string) => (scene: Scene) => {
   for (let i = 0; i < 260; i += 1) {
     const timeUs = scene.beganUs + i * 230_000;
@@ -104,7 +104,7 @@ test('when a lecture begins, all want an address, and use it; made-up machines n
   expect(await threatsOf(joining(false, '10.77'))).toEqual(['ddos']);
 });
 
-/** A program that wants to work for a queue (AMQP), and comes again whenever it is refused. */
+/** An AMQP worker that reconnects whenever its login is refused. */
 const worker = (passwordOf: (i: number) => string) => (scene: Scene) => {
   const ends = { client: scene.inside(30), server: scene.inside(20), port: 5672, tripUs: 900 };
   for (let i = 0; i < 30; i += 1) {

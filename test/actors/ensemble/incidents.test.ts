@@ -77,7 +77,7 @@ test('an attack is told again at once, and once, when its source may be dropped 
   const engines: readonly (readonly Engine[])[] = [['rules'], ['rules'], ['math'], ['rules']];
   const told = engines.map((some) => see(incidents, 'dos', { proof }, 4, some)?.tellings);
   expect(told).toEqual([1, undefined, 2, undefined]);
-  // Nobody is dropped who may have been forged, whoever accuses him.
+  // A source that may be spoofed is never dropped, whichever engines flag it.
   const same = newIncidents();
   const forged = engines.map((some) => see(same, 'dos', {}, 4, some)?.tellings);
   expect(forged).toEqual([1, undefined, undefined, undefined]);
@@ -87,7 +87,7 @@ test('who sends to any port of a flooded host is part of the flood, and no scann
   const incidents = newIncidents();
   expect(see(incidents, 'ddos', { source: '' })).toBeDefined();
   expect(see(incidents, 'port_scan')).toBeUndefined();
-  // Who completes connections is somebody, whatever else the host is sent.
+  // A source that completes connections is real, so its scan is reported despite the flood.
   const proof = { handshakeShare: 0, probes: 2, authSessions: 0 };
   expect(see(incidents, 'port_scan', { source: '192.0.2.3', proof })).toBeDefined();
   expect(see(incidents, 'port_scan', { target: '192.0.2.10' })).toBeDefined();
@@ -98,7 +98,7 @@ test('whoever guesses, scans or floods at a steady pace does not call a master',
     const incidents = newIncidents();
     see(incidents, threat);
     expect(see(incidents, 'malware_c2')).toBeUndefined();
-    // The same host may call somebody else, and a stranger whom it attacks.
+    // C2 is still reported from this host to another target, and from another host to this target.
     expect(see(incidents, 'malware_c2', { target: '203.0.113.5' })).toBeDefined();
     expect(see(incidents, 'malware_c2', { source: '192.0.2.7' })).toBeDefined();
   }
@@ -261,7 +261,7 @@ test('flows that follow each other in minutes deny nobody anything, and many tha
     return begins.some((at) => see(incidents, 'dos', flow(at, at + lastsMs)) !== undefined);
   };
   const times = Array.from({ length: 12 }, (_, k) => k);
-  // A connection that is quiet but for a word each minute, as flows: one after the other.
+  // A connection with one small message a minute appears as a series of consecutive flows.
   expect(
     told(
       times.map((k) => k * 121_000),

@@ -1,4 +1,7 @@
-/** Flow records and logs have no sequence numbers, and tell a flood in one record. Neither may turn a policy against the innocent. */
+/**
+ * Flow records and logs lack sequence numbers, and may sum up a flood in one record. Neither may cause a policy against an innocent
+ * host.
+ */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Address, TCP, UDP } from '#test/lab/packet.ts';

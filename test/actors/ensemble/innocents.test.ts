@@ -87,7 +87,7 @@ test('a guesser is dropped although its first connections began before the captu
 
 const BASELINE_S = 60;
 
-/** So `math` has a baseline of the server, and is the second engine against whoever floods it. */
+/** These visits give `math` a baseline for the server, so that it can be the second engine to flag a flood. */
 const visits = (scene: Scene): void => {
   for (let i = 0; i < 3 * (BASELINE_S + 10); i += 1) {
     request(scene, connect(scene, OTHER, i / 3)).close('server');

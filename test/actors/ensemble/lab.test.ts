@@ -38,7 +38,7 @@ const floods = SCENARIOS.filter(
   (one) => /flood$|reflection$|router-storm$/.test(one.name) && isQuick(one),
 );
 
-/** Capture time until it is reported by a right name; infinite where it is not. */
+/** Returns the seconds of capture time until the attack is reported as the right threat, or infinity if it never is. */
 const afterS = async (scenario: Scenario): Promise<number> =>
   (await judgeVariant(scenario, 'test', 21, false)).rightS ?? Number.POSITIVE_INFINITY;
 

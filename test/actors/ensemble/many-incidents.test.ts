@@ -14,7 +14,7 @@ type Attacks = {
   kind: Subject['kind'];
   count: number;
   name?: string;
-  /** From the second second on, the target's window, which names no source, comes first and is taken for this. */
+  /** After the first second, the target's window, which names no source, is seen first and classified as this threat. */
   echo?: Threat;
 };
 

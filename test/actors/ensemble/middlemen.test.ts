@@ -1,4 +1,4 @@
-/** A balancer asks in the name of all visitors, and a connection may last for days: neither is an attack by itself. */
+/** A load balancer sends the requests of all visitors, and a connection may last for days. Neither is an attack by itself. */
 
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
@@ -74,7 +74,7 @@ const restart = (pauseUs: number, wereConnected: boolean) => (scene: Scene) => {
 
 test('clients of long connections who come back to a restarted server are no flood, and as many strangers are', async () => {
   expect(await answersTo(restart(30e6, true))).toEqual([]);
-  // Longer than a conversation is remembered.
+  // This pause is longer than the sensor remembers an idle connection.
   expect(await answersTo(restart(200e6, true))).toEqual([]);
   expect(await answersTo(restart(30e6, false))).toEqual(['ddos: rate_limit']);
 });
@@ -117,7 +117,7 @@ test('nobody is dropped for a second of a rush', async () => {
   expect(await answersTo(sale('', [64], 40, 1))).not.toContain('dos: drop');
 });
 
-/** For twenty seconds one public address fetches pictures, ten in each connection. Its machines are of so many systems. */
+/** For twenty seconds one public address fetches images, ten per connection. The machines behind it run `systems` operating systems. */
 const pictures = (perSecond: number, systems: 1 | 2) => (scene: Scene) => {
   const [client, server] = [scene.outside(), scene.inside(9)];
   for (let i = 0; i < 2 * perSecond; i += 1) {

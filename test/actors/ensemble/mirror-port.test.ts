@@ -1,4 +1,4 @@
-/** A mirror port that is too busy loses packets which their receivers get, and that of a whole VLAN copies them several times. */
+/** An overloaded mirror port loses packets that still reach their receivers, and one that mirrors a whole VLAN duplicates packets. */
 import { expect, test } from 'vitest';
 import { type MirrorFault, mirrored } from '#test/lab/mirror-port.ts';
 import { camera } from '#test/lab/ordinary.ts';
@@ -39,17 +39,17 @@ test.each([1, 2, 3])(
   },
 );
 
-/** The packets of its call: SYN, its answer, ACK, the client's words, their ACK, and the server's words. */
+/** `heard` indexes the captured packets of the control connection: SYN, SYN-ACK, ACK, request, its ACK, and response. */
 const cameraHeardBy = async (...heard: readonly number[]) => {
   const make = (scene: Scene): void => {
     const { packets, inside, beganUs } = scene;
     camera(scene, beganUs);
     const all = packets.splice(0);
     const stream = all.filter(({ protocol }) => protocol === UDP);
-    // So fast that it is not enough for both to know each other.
+    // The stream is sped up so much that mere earlier contact between the hosts does not excuse it.
     const hurried = stream.map((one, k) => ({ ...one, timeUs: stream[0]!.timeUs + 200 * k }));
     packets.push(...heard.map((at) => all[at]!), ...hurried);
-    // What flows when the sensor begins is excused anyway.
+    // This earlier lookup starts the sensor, because a stream that is already running at its start is excused anyway.
     ask(scene, { client: inside(3), server: inside(4), port: 53, atUs: beganUs - 60e6 }, 50, 120);
   };
   const scenario = { ...scenarioNamed('rush-hour'), make };

@@ -27,7 +27,7 @@ const probe = (scene: Scene, ends: Ends, fate: 'lost' | 'refused' | 'open'): voi
 
 type Plan = { targets: number; everyS: number; forS: number };
 
-/** Each target once in a round, spread over it. */
+/** Checks each target once per round, at even intervals. */
 const rounds =
   ({ targets, everyS, forS }: Plan, check: (scene: Scene, k: number, atUs: number) => void) =>
   (scene: Scene): void => {
@@ -39,7 +39,7 @@ const rounds =
 const isAfter = (seconds: number, { beganUs }: Scene, atUs: number): boolean =>
   atUs - beganUs > seconds * 1e6;
 
-/** For how long a scan is reported, s. */
+/** Returns the number of seconds for which a scan is reported. */
 const reportedFor = async (make: (scene: Scene) => void, toldBy?: 'router' | 'zeek') => {
   const incidents = await incidentsOf(make, toldBy);
   expect(incidents.length).toBeGreaterThan(0);
@@ -160,7 +160,7 @@ test.each([
 
 test('an internal SYN flood stays one although its sender resets each connection', async () => {
   const make = rounds({ targets: 300, everyS: 1, forS: 30 }, (scene, k, atUs) => {
-    // It begins as a check does.
+    // For the first 15 seconds, the flood looks like a health check.
     if (k > 0 && !isAfter(15, scene, atUs)) return;
     probe(scene, { client: MONITOR, server: server(10), port: 80, atUs }, 'open');
   });

@@ -1,4 +1,4 @@
-/** The ICMPv6 messages by which hosts keep their place on a link, in the numbers that a large network has. */
+/** ICMPv6 link maintenance, such as neighbour discovery, at the rates of a large network. */
 import { expect, test } from 'vitest';
 import { threatsOf } from '#test/kit/traffic/staged.ts';
 import { type Address, ICMP6 } from '#test/lab/packet.ts';

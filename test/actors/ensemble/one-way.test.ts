@@ -1,4 +1,4 @@
-/** A mirror port that copies only what comes in, or only what goes out. Ordinary life goes on, and so do attacks. */
+/** Ordinary traffic and attacks, seen through a mirror port that copies only one direction. */
 import { expect, test } from 'vitest';
 import { config } from '#actors/features/config.ts';
 import { core, type Self } from '#actors/features/core.ts';
@@ -13,7 +13,7 @@ import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 type Way = 'in' | 'out' | 'both';
 
-/** People were at work a minute before. */
+/** Adds ordinary traffic in the minute before the scene. */
 const warmUp = (scene: Scene): void => {
   for (let i = 0; i < 40; i += 1) {
     const ends = { client: scene.inside(20 + i), server: scene.outside(), port: 443 };
@@ -50,7 +50,7 @@ test.each<[Way, number]>([
   },
 );
 
-/** A stranger sends so many datagrams a second, for three seconds. */
+/** An external host sends `perSecond` datagrams a second, for three seconds. */
 const datagrams =
   (perSecond: number, portOf: (i: number) => number) =>
   ({ rng, outside, inside, beganUs, packets }: Scene): void => {

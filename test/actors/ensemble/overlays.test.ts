@@ -1,4 +1,4 @@
-/** Networks of containers and virtual machines, as a router between their hosts tells of them. */
+/** Overlay networks of containers and virtual machines, in the flow exports of a router between their hosts. */
 import { expect, test } from 'vitest';
 import { threatsOf } from '#test/kit/traffic/staged.ts';
 import { UDP } from '#test/lab/packet.ts';
@@ -6,7 +6,7 @@ import type { Scene } from '#test/lab/scene.ts';
 
 const HOSTS = 60;
 
-/** One host and many others. Each direction goes to the same port from one of its own, so none is an answer to the other. */
+/** Tunnels between one host and many others. Each direction goes from its own port to `toPort`, so neither looks like a response. */
 const overlay = (toPort: number, isInside: boolean) => (scene: Scene) => {
   const from = isInside ? scene.inside(40) : scene.outside();
   for (let i = 0; i < 6_000; i += 1) {

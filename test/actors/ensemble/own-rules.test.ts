@@ -51,7 +51,7 @@ test('a rule on flows that stays below its limit does not hide a beacon', async 
   expect(told[0]?.payload).toMatchObject({ type: 'malware_c2', dst_ip: '93.1.2.3' });
 });
 
-/** For five seconds, with about twenty times as many packets as `each` makes. */
+/** Runs `each` for five seconds beside an upload that has about twenty times as many packets. */
 const besideUpload = (scene: Scene, isOutbound: boolean, each: (atUs: number) => void): void => {
   const [client, server] = isOutbound ? [HOST, BYSTANDER] : [BYSTANDER, HOST];
   const line = talk(scene, { client, server, port: 443, atUs: scene.beganUs, tripUs: 1_000 });

@@ -135,7 +135,7 @@ test('a client whose requests are answered late is not reported', async () => {
   expect(await reported({ port: 80 }, script)).toEqual([]);
 });
 
-/** Up to the session tickets, which the server sends whether or not it has a request. */
+/** A TLS handshake up to the session tickets, which the server sends even without a request. */
 const shakeHands = (line: Talk): void => {
   line.say('client', 517, HELLO);
   line.say('server', 2_200, '\x16\x03\x03');

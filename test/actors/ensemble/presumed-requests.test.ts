@@ -1,4 +1,4 @@
-/** Web requests that flows show by their packets alone. */
+/** Web requests that have to be inferred from the packet counts and sizes in flow records. */
 import { describe, expect, test } from 'vitest';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import { address, type Scene } from '#test/lab/scene.ts';

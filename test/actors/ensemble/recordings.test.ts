@@ -11,13 +11,13 @@ import { A, alarm, type Host, host, NONE, payloadOf, told, windowOf } from './co
 
 const LATE_MS = 60_000;
 
-/** What is due while nobody answers for so long. */
+/** Returns the messages of the timers that fire within `ms`. */
 const dueIn = (effects: readonly Recorded[], ms: number): Self[] =>
   effects.flatMap(({ effect, delayMs, message }) =>
     effect === 'after' && Number(delayMs) <= ms ? [message as Self] : [],
   );
 
-/** The engines that had a part in what is told of a scan, on a machine where ml takes a minute. */
+/** Returns the engines that contribute to a scan's detection when `ml` takes a minute to answer. */
 const heardOf = (h: Host): string[] => {
   const timers = dueIn(h.batch(1, windowOf(A)), LATE_MS);
   const before = [...h.says('rules', 1, 0.95), ...h.says('math', 1, 0.95)];
@@ -52,7 +52,7 @@ test('what an engine had in its hands when it crashed holds a recording up no lo
   expect(h.state.pending).toEqual([]);
 });
 
-/** A scan of so many ports in batch `seq`; what is told of it. */
+/** Sends a scan of `ports` ports as batch `seq`, and returns the messages to the signer. */
 const scanned = (h: Host, seq: number, ports: number, score: number, isLast = false) => {
   const effects = h.batch(seq, windowOf(A, ports), isLast);
   for (const engine of ['math', 'ml'] as const) effects.push(...h.abstains(engine, seq));
@@ -86,11 +86,11 @@ test('an attack in a recording is told at once, and its growth together at the e
   const [grown, ...others] = scanned(h, 3, 1_900, 0.93, true);
   expect(others).toEqual([]);
   const payload = payloadOf(grown!);
-  // As certain as it ever was, with all that has come until then.
+  // The update has the highest confidence so far, and counts all packets so far.
   expect(payload).toMatchObject({ previous: 'id-1', confidence: 0.99 });
   const last = recordsOf(windowOf(A, 1_900));
   expect(payload.packets).toBeGreaterThanOrEqual(WINDOW.get.packets(last, 0));
-  // The file has ended when that is published, too.
+  // The last batch is confirmed only when that update has been published too.
   expect(told(h.step(answer(grown!.seq, 'id-2')), 'telemetry')).toEqual([
     { kind: 'processed', epoch: 1, seq: 3 },
   ]);
@@ -130,7 +130,7 @@ test('growth is told after 64 batches, where a recording is long', () => {
   expect(tellings).toEqual([66]);
 });
 
-/** Scans of as many hosts, a batch each; what each has led to. */
+/** Sends one batch with a scan for each of `hosts` hosts, and returns the result of each. */
 const scans = (h: Host, hosts: number) =>
   Array.from({ length: hosts }, (_, k) => alarm(h, k + 1, `192.0.2.${k + 1}`));
 

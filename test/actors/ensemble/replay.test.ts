@@ -20,7 +20,7 @@ const byRules =
   (file = TABLE): JudgeAgain =>
   (sha256, window, threat) =>
     judgeAgain(file, sha256, window, threat);
-/** The same of the same window, without reading the rules for it again. */
+/** Memoises `judge`, so that the rules are not parsed again for the same window. */
 const remembering = (judge: JudgeAgain): JudgeAgain => {
   const known = new Map<string, ReturnType<JudgeAgain>>();
   return (...asked) => {
@@ -32,7 +32,7 @@ const remembering = (judge: JudgeAgain): JudgeAgain => {
 };
 const evidenceOf = ({ evidence }: Told): JsonObject => JSON.parse(Buffer.from(evidence).toString());
 
-/** What was told of a minute of made-up traffic with attacks in it. */
+/** The detections from a minute of synthetic traffic with attacks. */
 let told: readonly Told[];
 beforeAll(async () => {
   const chain = await openChain({ rules: readFileSync(TABLE, 'utf8'), ml: false });
@@ -75,7 +75,7 @@ test('evidence records the engines that a drop rests on; that of earlier version
   }
 });
 
-/** One that the rules had the whole window for. */
+/** Returns a detection whose evidence has the whole window, so that the rules can be run again. */
 const whole = (): Told =>
   told.find((one) => {
     const replayed = replay(one.payload, evidenceOf(one), byRules());
@@ -86,7 +86,7 @@ test('what does not fit is named', () => {
   const one = whole();
   const evidence = evidenceOf(one);
   const surer = replay(one.payload, { ...evidence, confidence: 0.5 }, byRules());
-  // The figure is calculated, so it does not matter what was written there.
+  // Replay recomputes the confidence, so an altered value is listed as a difference but does not change the decision.
   expect(surer).toMatchObject({
     value: { same: true, differences: [{ at: 'confidence', recorded: 0.5 }] },
   });

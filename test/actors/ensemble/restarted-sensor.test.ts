@@ -15,7 +15,7 @@ const CLIENT = address('10.2.0.2');
 const server = (n: number) => address(`10.1.0.${n}`);
 const DAY_S = 86_400;
 
-/** What each life of one sensor reports. */
+/** Runs one sensor with a restart between the elements of `lives`, and returns what each run reports. */
 const reported = async (lives: readonly Traffic[], toldBy?: Scenario['toldBy']) => {
   const folder = temporaryFolder();
   onTestFinished(folder.remove);
@@ -82,7 +82,7 @@ test('one scan in each life does not become a routine', async () => {
   expect(await reported(scans)).toEqual(scans.map(() => SCAN));
 });
 
-/** One connection, in which the client asks the camera for its pictures. */
+/** One control connection, in which the client requests the camera's stream. */
 const watching =
   (atS: number): Traffic =>
   (scene) => {

@@ -1,4 +1,7 @@
-/** Where a network card merges segments, the model takes any download for a request of a flood. Only their number and sameness tell them apart. */
+/**
+ * When a network card merges segments, the model takes any download for part of a flood. Only the number and uniformity of the flows
+ * tell the two apart.
+ */
 
 import { expect, test } from 'vitest';
 import { burdens, type ServerLoads } from '#actors/ensemble/server-load.ts';
@@ -17,7 +20,7 @@ type Flows = {
   context?: number;
 };
 
-/** The number of the first flow that is a burden, from 1; 0 if none of 5,000 is. */
+/** Returns the 1-based number of the first flow that counts as a burden on its server, or 0 if none of 5,000 does. */
 const firstBurden = (flows: Flows, loads: ServerLoads = newLru(), fromMs = 0): number => {
   const { everyMs, openMs, bytes = () => 11_000, target = 'a', context = 0 } = flows;
   return (

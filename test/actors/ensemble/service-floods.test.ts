@@ -1,4 +1,4 @@
-/** Floods that look like service: what each client sends is no more than a proxy does, or is answered. */
+/** Floods that resemble ordinary use, because each client sends no more than a proxy would, or gets responses. */
 import { expect, test } from 'vitest';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';

@@ -7,7 +7,7 @@ import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const FTP = 21;
 
-/** Somebody else at the guesser's address, whose system begins at another hop limit, visits a web server. */
+/** Another machine behind the guesser's address, with a different initial TTL, visits a web server. */
 const visit = (scene: Scene): void => {
   const client = scene.packets.find(({ toPort }) => toPort === FTP)!.from;
   const before = scene.packets.length;

@@ -1,4 +1,4 @@
-/** Cameras and telephones send for days without an answer. That is no flood, however long ago they were asked to. */
+/** Cameras and phones stream for days without a response. That is not a flood, however long ago the stream was requested. */
 import { expect, test } from 'vitest';
 import { UDP } from '#test/lab/packet.ts';
 import type { Scene } from '#test/lab/scene.ts';
@@ -15,7 +15,7 @@ const threatsOf = async (make: (scene: Scene) => void): Promise<string[]> => {
 /** The header of RTP (RFC 3550, 5.1). */
 const rtp = (n: number): string => `\x80\x60${String.fromCharCode(n >> 8, n & 255)}timessrc`;
 
-/** Host 13 sends to host 12 between these seconds. */
+/** Host 13 streams to host 12 from `fromS` to `toS`. */
 const stream = (
   { inside, beganUs, packets }: Scene,
   [fromS, toS]: readonly [number, number],
@@ -29,7 +29,7 @@ const stream = (
   }
 };
 
-/** Host 12 is connected with host 13, and says so once a minute. */
+/** Host 12 has an RTSP connection to host 13, and sends a keep-alive once a minute. */
 const control = (scene: Scene, minutes: number, isOpeningHeard: boolean): void => {
   const ends = { client: scene.inside(12), server: scene.inside(13), port: 554, tripUs: 600 };
   const line = talk(scene, { ...ends, atUs: scene.beganUs });

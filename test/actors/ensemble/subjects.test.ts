@@ -1,4 +1,4 @@
-/** What an incident says of protocol and ports is the attack's own, however busy the target is otherwise. */
+/** An incident names the protocol and ports of the attack, not those of the target's other traffic. */
 import { expect, test } from 'vitest';
 import { subjectOf, windowSubject } from '#actors/ensemble/subjects.ts';
 import { WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';

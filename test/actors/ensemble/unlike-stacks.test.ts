@@ -1,4 +1,4 @@
-/** Floods whose senders complete connections, but do not behave as any system does that people use; and those who do, beside them. */
+/** Floods whose senders complete connections but behave unlike any real TCP stack, compared with real clients. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
@@ -67,7 +67,7 @@ test('clients who never notice that they were hung up on do not exist', async ()
   expect(await threatsOf(visiting(true))).toEqual([]);
 });
 
-/** 240 clients say something, and a word more after a pause, and again; the server waits for the end. */
+/** 240 clients send `first`, and then `more` repeatedly with pauses, while the server waits for the end of the request. */
 const dripping = (first: string, more: string) => (scene: Scene) => {
   const server = scene.inside(20);
   for (let i = 0; i < 240; i += 1) {

@@ -1,6 +1,6 @@
 /**
- * Whoever is flooded answers to the ports that the flood comes from, and seems to try them. A sensor may hear nothing but those
- * answers, where the way in is another one than the way out.
+ * A flood's victim replies to the flood's many source ports, which looks like a port scan. With asymmetric routing, the sensor may see
+ * only these replies.
  */
 import { expect, test } from 'vitest';
 import { formatIp } from '#proto/ip.ts';

@@ -1,4 +1,4 @@
-/** An executor that crashes anywhere ends where one that never does: nothing lost, nothing twice. */
+/** Wherever an executor crashes, it reaches the same state as one that never does. Nothing is lost or applied twice. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -39,7 +39,7 @@ const everything = (host: ExecutorHost) => {
   return blocks.map((one) => [blockOf(one).header.height, blockOf(one).header.stateRoot]);
 };
 
-/** The chain as it should be: each block holds one anomaly, and one more block certifies the last. */
+/** Builds the reference chain: each block holds one anomaly, and one more block certifies the last. */
 const chainOf = (host: ExecutorHost, length: number): readonly Answer[] => {
   const blocks: Answer[] = [];
   for (let n = 0; n <= length; n++) {
@@ -90,7 +90,7 @@ test('whatever crashes when, the chain is the one of an executor that never does
   steady.close();
 });
 
-/** Kills a process after it has said so many heights; the last one that it has said. */
+/** Kills a committing process once it has printed the height `heights`. Returns the last height that it printed. */
 const killAfter = async (folder: string, heights: number): Promise<number> => {
   const program = join(import.meta.dirname, '../../kit/chain/committing-process.ts');
   const child = spawn(process.execPath, [...BUNDLED, program, folder], {
@@ -100,7 +100,7 @@ const killAfter = async (folder: string, heights: number): Promise<number> => {
   let said = 0;
   for await (const line of createInterface({ input: child.stdout })) {
     said = Number(line);
-    // It goes on meanwhile, so the signal meets it anywhere.
+    // The process keeps committing, so the signal arrives at an arbitrary point.
     if (said === heights) child.kill('SIGKILL');
   }
   expect((await ended)[1]).toBe('SIGKILL');

@@ -34,7 +34,7 @@ const run = (chain: TestChain, parent: Version, version: Version) => {
   return executeBlock(chain.rules, branchOf(parent, chain), block.value, () => false);
 };
 
-/** The same block with another body or header, honest about its transactions. */
+/** Executes a block with forged transactions or header fields. Its header still matches its transactions. */
 const forged = (chain: TestChain, parent: Version, txs: readonly Transaction[], over = {}) => {
   const built = buildOn(chain, parent, []);
   const header = {
@@ -314,7 +314,7 @@ test('the removal of a policy that is not there, or not any more, stands in no b
   const chain = chainOf(testGenesis());
   const unknown = policyTx({ action: 'remove', policy_id: 'nobody' }, { counter: 9 });
   expect(forged(chain, chain.head, [unknown])).toBe('transaction-0-no-such-policy');
-  // More than a block sweeps: what has ended counts for nothing, though it still stands in the state.
+  // More policies expire than one block can delete. Those that remain in the state must count as absent.
   const ids = Array.from({ length: 120 }, (_, k) => `policy-${1000 + k}`);
   const brief = ids.map((policy_id, k) =>
     policyTx({ policy_id, guardrails: { ttl_seconds: 1 } }, { counter: k + 1 }),

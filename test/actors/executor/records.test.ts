@@ -51,7 +51,7 @@ test('what a record takes in memory does not depend on its value', async () => {
   commit(host, last, build(host, parentIn(last), []));
   const kept = [...ledger().values.keys(), ...ledger().book.dueMs.keys()];
   expect(kept.filter((key) => key.startsWith('anomalies/'))).toEqual([]);
-  // One policy, with what says that it is in force and whom it concerns.
+  // Memory holds only three new values: one policy, and the `active` and `offence` records of its target.
   expect(ledger().values.size).toBe(before + 3);
   expect(stands(host, 7)).toBe(true);
   host.close();
@@ -66,7 +66,7 @@ test('old records leave the state alike, whether a validator has restarted since
   other.close();
   other = await executorHost(folder, genesis);
   execute(other, last);
-  // So much later than the last block that the disk has to say what is due.
+  // This block is so much later than the last that the expiry times have to be read from disk.
   const late = build(steady, parentIn(last), [], 0, 3 * HOUR_MS);
   const next = build(steady, parentIn(late), []);
   for (const block of [late, next]) expect(execute(other, block)).toMatchObject({ ok: true });
@@ -79,7 +79,7 @@ test('old records leave the state alike, whether a validator has restarted since
   for (const host of [steady, other]) host.close();
 });
 
-/** As the release before wrote it. */
+/** Converts the database to format 1, which an earlier release wrote. */
 const toFormat1 = (folder: string): void => {
   const db = new DatabaseSync(join(folder, CHAIN_FILE));
   db.exec(`DROP INDEX state_committed; DROP INDEX state_content; DROP TABLE pages;

@@ -11,7 +11,7 @@ const HOUR_MS = 3_600_000;
 const NOW_MS = 500_000 * HOUR_MS;
 const YEAR_MS = 8760 * HOUR_MS;
 
-/** A head without forks, of which so many anomalies are overdue. */
+/** Returns a chain without forks, in which `overdue` anomalies are due for deletion. */
 const chainWith = (overdue: number): Chain => {
   const book = agenda(defaultParameters, NOW_MS);
   const dueMs = NOW_MS - HOUR_MS;
@@ -30,7 +30,7 @@ test('a block that is later than what is known waits for the disk, and those beh
   expect(hasToWait(chain, ask, NOW_MS, fx)).toBe(false);
   expect(hasToWait(chain, ask, NOW_MS + HOUR_MS, fx)).toBe(true);
   expect(hasToWait(chain, ask, NOW_MS, fx)).toBe(true);
-  // One read at a time.
+  // Only one disk read runs at a time.
   expect(fx.take().filter(({ effect }) => effect === 'io')).toMatchObject([
     { command: 'dues', argument: { fromMs: NOW_MS } },
   ]);

@@ -6,7 +6,7 @@ import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { executorHost, freshFolder } from '#test/kit/chain/executor-host.ts';
 import { anomalyOf, anomalyTx } from '#test/kit/chain/messages.ts';
 
-/** The same message with a bit of its signature turned. */
+/** Returns a transaction in whose signature one bit is flipped. */
 const unsigned = (counter: number): Transaction => {
   const bytes = anomalyTx({}, { counter }).bytes.slice();
   const { signature } = anomalyOf({}, { counter });
@@ -19,7 +19,7 @@ test('a signature that this validator has verified is not verified again, any ot
   const host = await executorHost(freshFolder(), testGenesis());
   const [known, unknown] = [unsigned(1), unsigned(2)];
   host.tell({ kind: 'verified', ids: [txIdBytes(known, crypto)] });
-  // Nobody who verifies would have said so of this one: it shows who was believed.
+  // Both signatures are invalid, so `known` can get into the block only if its verification is skipped.
   const block = build(host, genesisParent(host), [known, unknown]);
   expect(blockIn(block).txs).toEqual([known]);
   host.close();

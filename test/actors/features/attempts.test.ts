@@ -1,4 +1,4 @@
-/** What a host has tried in vain, and what it is told of that. */
+/** How a host's failed connection attempts and logins are counted. */
 import { expect, test } from 'vitest';
 import { DOUBT } from '#proto/doubts.ts';
 import { PACKET, QUESTION, recordsOf, SPEECH } from '#proto/flow-batch.ts';
@@ -45,7 +45,7 @@ test('a recording of nothing but refusals tells of the one who asked', () => {
   expect(lastWindow(asked, 'source', A, 10_000).of('failedPairs')).toBeGreaterThan(50);
   const gotten = lastWindow(asked, 'destination', A, 10_000);
   expect(gotten.of('strays')).toBe(0);
-  // Somebody writes to a service, or does not behave like a system that refuses.
+  // Resets that go to a service port, or that have a nonzero window, are not real refusals.
   for (const flood of [{ toPort: 80 }, { window: 512 }]) {
     const flooded = windowsOf(refusals(flood));
     expect(lastWindow(flooded, 'destination', A, 10_000).of('strays')).toBeGreaterThan(50);
@@ -96,7 +96,7 @@ test('whoever goes by names is no scanner, although nobody lets him through; but
           ? [{ ...answer, atMs: i * 100, question: QUESTION.answer, sequence: network }]
           : []),
         { ...call, atMs: i * 100 + 5, flags: SYN },
-        // Some firewalls refuse in the name of the site.
+        // Some firewalls send a reset on behalf of the blocked site.
         ...(i % 2
           ? [
               {
@@ -118,7 +118,7 @@ test('whoever goes by names is no scanner, although nobody lets him through; but
   expect(failedAt(22, true)).toBeGreaterThan(50);
 });
 
-/** Of 40 hosts at one port, how many count as asked in vain, once `friend` has answered `answer` at that port. */
+/** Returns how many of 40 probed hosts count as failures, after `friend` has sent `answer` from the same port. */
 const missedAfter = (
   friend: string,
   answer: Partial<Packet>,
@@ -192,7 +192,7 @@ test('protocols that a host does not speak are failures of their own, and so are
   expect(lastWindow(windowsOf(tunnel), 'source', A, 10_000).of('failedPairs')).toBeLessThan(2);
 });
 
-/** A session of SSH under the keys of which the server says `answers`, bytes each. */
+/** An SSH session. `answers` has the sizes of the server's encrypted replies after the key exchange. */
 const login = (atMs: number, fromPort: number, answers: readonly number[]): Packet[] => {
   const out = { from: A, to: B, fromPort, toPort: 2_222, flags: ACK };
   const back = { from: B, to: A, fromPort: 2_222, toPort: fromPort, flags: ACK };
@@ -223,7 +223,7 @@ test('each password that a session of SSH has tried counts, up to three, and non
     const sessions = [0, 1, 2, 3].flatMap((i) => login(i * 1_000, 50_000 + i, answers));
     return lastWindow(windowsOf(sessions), 'source', A, 10_000).of('authSessions');
   };
-  // The service is there, it takes no login without a password, and refuses that one.
+  // The server accepts the service request, refuses a login without a password, and then refuses the password.
   expect(loginsOf([44, 60, 60])).toBe(4);
   expect(loginsOf([44, 60, 60, 60])).toBe(8);
   expect(loginsOf([44, 60, 60, 60, 60, 60, 60])).toBe(12);
@@ -242,7 +242,7 @@ test('from the port of a service to the same one, a host asks; from there to oth
   expect(asked(4_000)).toBe(0);
 });
 
-/** One session in which SSH refuses a password: of the client alone, who acknowledges `heard` bytes. */
+/** The client's side of a failed SSH login, in which it acknowledges `heard` bytes from the server. */
 const sshClient = (i: number, heard: number): Packet[] => {
   const ends = { from: A, to: B, fromPort: 40_000 + i, toPort: 2_222 };
   const said = [0, 22, 900, 150].map((payload, n) => ({

@@ -1,4 +1,4 @@
-/** What a conversation as a whole tells, and none of its packets alone. */
+/** Clues that follow from a whole connection, and not from any single packet. */
 import { expect, test } from 'vitest';
 import { CLUE } from '#proto/clues.ts';
 import { meterBytes } from '#test/kit/traffic/metering.ts';
@@ -28,7 +28,7 @@ const isTold = (clue: keyof typeof CLUE, ...words: readonly Words[]): boolean =>
 
 const HELLO: Words = ['client', 300, '\x16\x03\x01\x01\x27\x01'];
 const KEYS: Words = ['client', 200, '\x16\x03\x03\0\x80\x10'];
-/** The answer of a server, whose first record has so many bytes. */
+/** A TLS server's reply of `bytes` bytes, whose ServerHello record has `record` bytes. */
 const answer = (bytes: number, record = 90): Words => [
   'server',
   bytes,
@@ -39,7 +39,7 @@ test('a certificate alone is known by what a TLS server answers at first', () =>
   expect(isTold('lone', HELLO, answer(1_300), KEYS)).toBe(true);
   expect(isTold('lone', HELLO, answer(3_600), KEYS)).toBe(false);
   expect(isTold('lone', HELLO, answer(150), KEYS, answer(1_300), KEYS)).toBe(false);
-  // It goes on with an earlier conversation, and has begun to speak.
+  // A ServerHello of this size resumes a session, so the bytes after it are not a certificate.
   expect(isTold('lone', HELLO, answer(1_300, 128), KEYS)).toBe(false);
 });
 
@@ -98,7 +98,7 @@ test('of a connection that was open before, neither keep-alives nor the middle o
   expect(isUnheard(keepAlive, record, strange)).toBe(false);
   expect(isUnheard(strange, record)).toBe(false);
   expect(isUnheard(keepAlive, strange, strange)).toBe(true);
-  // A connection that begins so is another matter.
+  // The same payloads at the start of a connection do count as an unknown protocol.
   expect(isTold('unheard', keepAlive)).toBe(true);
   expect(isTold('unheard', strange, record)).toBe(true);
 });

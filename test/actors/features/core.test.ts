@@ -288,6 +288,6 @@ test('the hash of a password that a log tells reaches no engine', () => {
   for (const name of ['rules', 'math', 'ml', 'ensemble']) {
     expect(toldTo(effects, name).map((batch) => batch.columns)).toEqual([without]);
   }
-  // After a crash the same message is read again.
+  // The input must stay unchanged, because the same message is read again after a crash.
   expect(FLOW.get.loginHash(view, 1)).toBe(0xc0ffee);
 });

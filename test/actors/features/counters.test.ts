@@ -1,4 +1,4 @@
-/** The rings of counters, against a plain list of what was counted. */
+/** The ring buffers of counters, checked against a plain list of events. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {

@@ -54,7 +54,7 @@ const flowKey = (flow: MeteredFlow): string =>
 
 const isSubflow = (name: FeatureName): boolean => name.startsWith('subflow_');
 
-/** What ours must be where the tool is known to deviate; otherwise the tool's own value. */
+/** Returns the expected value: CICFlowMeter's own, corrected where that tool is known to deviate. */
 const wanted = (name: FeatureName, theirs: number, flow: MeteredFlow): number => {
   const at = (feature: FeatureName): number => flow.vector[FEATURE_NAMES.indexOf(feature)] ?? 0;
   const isSingle = at('tot_fwd_pkts') + at('tot_bwd_pkts') === 1;

@@ -21,7 +21,7 @@ const see = (windows: Windows, packets: readonly Packet[]): void => {
   for (let row = 0; row < packets.length; row += 1) observePacket(windows, view, row);
   takeWindows(windows, WINDOWS_MAX);
 };
-/** So many packets of a connection, spread over the step with this number. */
+/** Returns `count` packets of one connection, spread evenly over the time step `step`. */
 const inStep = (step: number, count: number, from = A, to = B): Packet[] =>
   Array.from({ length: count }, (_, k) => ({
     atMs: step * STEP_MS + Math.floor((k * STEP_MS) / count),
@@ -38,7 +38,7 @@ test('what an address sent and got is known in steps of ten seconds, and where n
   flushWindows(windows);
   const traffic = around(windows, A, B, 5);
   expect(traffic).toMatchObject({ stepMs: STEP_MS, fromMs: START_MS });
-  // An address is remembered with its third packet.
+  // An address is tracked only from its third packet on.
   expect(traffic.source?.packets).toEqual([4.8, 10, null, 0, null]);
   expect(traffic.target?.packets).toEqual([4.8, 10, null, 0, null]);
   expect(around(windows, B, '', 5)).toMatchObject({

@@ -4,7 +4,7 @@ import type { Host } from '#actors/features/windows/host.ts';
 import { find, forget, newHostTable, touch } from '#actors/features/windows/host-table.ts';
 import { addSign, newSigns } from '#actors/features/windows/signs.ts';
 
-/** Few hashes for many addresses, so that they meet, and some at the end of the index, so that searches go around. */
+/** Many addresses share a few hashes, so they collide. Some hashes are at the end of the index, so probing wraps around. */
 const hashOf = (number: number): number => [0, 1, 30, 31][number % 4]! + 2 ** 31 * (number % 2);
 
 const viewOf = (number: number): DataView => {
@@ -17,7 +17,7 @@ const viewOf = (number: number): DataView => {
 const PACKETS_UNTIL_REMEMBERED = 3;
 
 test('a table finds exactly the hosts that it has not forgotten, each with its own memory', () => {
-  // It forgets seldom, so that many hosts meet in the table.
+  // Hosts are rarely forgotten, so that many are in the table at once.
   const seldom = fc.nat(15).map((n) => n === 15);
   const step = fc.tuple(fc.nat(11), fc.integer({ min: 1, max: 50 }), seldom);
   fc.assert(

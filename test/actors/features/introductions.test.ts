@@ -1,4 +1,4 @@
-/** Whether a name has led a host to the address that it calls. */
+/** Whether a host got the address that it connects to from a DNS response. */
 import { expect, test } from 'vitest';
 import {
   doubtsOfPlace,
@@ -27,7 +27,7 @@ const packetOf = (from: string, to: string): DataView => {
 
 const networkOf = (to: string): number => networkAt(packetOf(ME, to), offset.destination);
 
-/** A capture in which names are answered and addresses are called, second by second. */
+/** Simulates DNS responses and connections at given seconds. */
 const listen = () => {
   const heard = newIntroductions();
   return {

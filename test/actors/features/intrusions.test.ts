@@ -18,7 +18,7 @@ const request = (atMs: number, port: number, intrusion: Intrusion, nameHash: num
     i === 3 ? { ...packet, intrusion, nameHash } : packet,
   );
 
-/** Of the newest minute of a host. */
+/** Returns the count of this kind of intrusion in the host's latest one-minute window. */
 const countOf = (packets: readonly Packet[], address: string, kind: Intrusion): number => {
   const minutes = rowsOf(windowsOf(packets)).filter(
     (one) => one.side === 'source' && one.address === address && one.of('spanMs') === 60_000,
@@ -51,7 +51,7 @@ test('a server that calls a stranger right after an attempt speaks against who m
   const callout = (atMs: number): Packet[] => session(atMs, SERVER, 2_000, STRANGER, 389, 20);
   expect(countOf([...attempt, ...callout(10_400)], ATTACKER, 'callouts')).toBe(1);
   expect(countOf([...attempt, ...callout(19_000)], ATTACKER, 'callouts')).toBe(0);
-  // Its database is no stranger.
+  // A peer that the server has contacted before, such as its database, does not count.
   const known = [...callout(1_000), ...attempt, ...callout(10_400)];
   expect(countOf(known, ATTACKER, 'callouts')).toBe(0);
 });
@@ -78,7 +78,7 @@ test('a server that answers with what a command has said speaks against its clie
       i === 4 ? { ...packet, intrusion: 'commands' as const } : packet,
     );
   expect(countOf(answered(ATTACKER, inside), ATTACKER, 'commands')).toBe(1);
-  // Any site could have its visitors accused so.
+  // Responses of external servers do not count, or any site could get its visitors flagged.
   expect(countOf(answered(inside, STRANGER), inside, 'commands')).toBe(0);
 });
 

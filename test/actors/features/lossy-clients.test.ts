@@ -75,7 +75,7 @@ test('the segment that stalls a server can be the one that proves its sender', (
 });
 
 test('a port that is used again begins a new connection, although its SYN is lost', () => {
-  // The second is where Linux goes on after TIME-WAIT.
+  // The second value is the initial sequence number that Linux picks when it reuses a connection in TIME-WAIT.
   for (const first of [2 ** 30, 1_082 + 65_537]) {
     const of = ofClient(SEEN, connection(40_000, WHOLE.slice(1), { first }));
     expect([of('forgeableSource'), of('handshakes')]).toEqual([0, 31]);
@@ -105,7 +105,7 @@ test('a client cannot make its server the proven initiator with a SYN-ACK of its
     // The sensor has forgotten the connection, because it was idle or the table was full.
     [feigned, challenge],
   ];
-  // The server has a window as a source only if it begins enough itself.
+  // The server gets a source window only if it initiates enough connections itself.
   const own = Array.from({ length: 100 }, (_, k) => ({ ...back, fromPort: 5_000 + k, flags: SYN }));
   const handshakes = tricks.map((trick) =>
     lastWindow(windowsOf([...own, ...trick]), 'source', SERVER, 10_000).of('handshakes'),

@@ -36,7 +36,7 @@ const SERVER_FIRST = [
 const without = (packets: readonly Omit<Packet, 'atMs'>[], lost: readonly number[]): Packet[] =>
   packets.map((one, atMs) => ({ ...one, atMs })).filter((_, i) => !lost.includes(i));
 
-/** A host has windows once it has sent enough. */
+/** These pings give the client enough traffic to get windows of its own. */
 const PINGS = Array.from({ length: 20 }, () => [
   { atMs: 0, from: CLIENT, to: '10.3.0.1', protocol: 1, icmpType: 8 },
   { atMs: 0, from: '10.3.0.1', to: CLIENT, protocol: 1, icmpType: 0 },

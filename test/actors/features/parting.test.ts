@@ -1,4 +1,7 @@
-/** A FIN takes back the stall of a TLS client that gives up. It must not pay for a connection that was held, or for another one. */
+/**
+ * A TLS client's FIN cancels the stall counted for that connection, but not if it held the connection open, and never another
+ * connection's stall.
+ */
 import { expect, test } from 'vitest';
 import { SPEECH } from '#proto/flow-batch.ts';
 import { ACK, FIN_ACK, lastWindow, session, windowsOf } from '#test/kit/traffic/traffic.ts';

@@ -1,4 +1,4 @@
-/** When the relations between hosts are saved and taken over: core and io together, on a disk. */
+/** When the relations between hosts are saved and restored. Core and io run together on a real disk. */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -74,7 +74,7 @@ const live = async (dataDir: string) => {
   };
 };
 
-/** A folder of a sensor that has heard one pair of hosts. */
+/** Returns the data folder of a sensor that has seen one pair of hosts. */
 const used = async (): Promise<string> => {
   const folder = newFolder();
   const first = await live(folder);

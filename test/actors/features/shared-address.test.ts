@@ -1,11 +1,11 @@
-/** An office behind a NAT is several parties, also where all its machines are of one system. One program is not. */
+/** An office behind NAT counts as several clients, even if all its machines run the same OS. A single program does not. */
 import { expect, test } from 'vitest';
 import { SPEECH } from '#proto/flow-batch.ts';
 import { ACK, lastWindow, type Packet, session, windowsOf } from '#test/kit/traffic/traffic.ts';
 
 const [OFFICE, SERVER] = ['81.2.69.160', '10.3.0.7'];
 
-/** One connection over TLS, in which answers of these sizes are asked for one after the other. */
+/** One TLS connection that fetches responses of these sizes in turn. */
 const reading = (from: string, sizes: readonly number[]): Packet[] => {
   const out = {
     from,

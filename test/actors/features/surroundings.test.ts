@@ -37,7 +37,7 @@ const listen = () => {
     lose: (atS: number, domain: number, bits: number = QUESTION.cheap): void =>
       hear(atS, 0, QUESTION.noSuchName | bits, domain),
     context: (): number => contextOfPlace(heard, packetTo(SITE), PACKET.offset.destination),
-    /** The flow as its end leaves it. */
+    /** Ends the flow, and returns its final context and doubts. */
     end: (clues: number, doubts = 0, atS = 0): readonly [context: number, doubts: number] => {
       const view = recordsOf(new Uint8Array(FLOW.size));
       FLOW.address.source(view, 0).set(parseIp(ME)!);
@@ -74,7 +74,7 @@ test('a name is searched for where three cheap ones before it do not exist', () 
   expect(after(3, 10)).toBe(CONTEXT.searched);
   expect(after(2, 10)).toBe(0);
   expect(after(3, 60)).toBe(0);
-  // A filter against advertising says so of dozens, and few of those are cheap.
+  // An ad blocker returns NXDOMAIN for dozens of names, but few of those are cheap domains.
   expect(after(30, 40, 0)).toBe(0);
 });
 

@@ -42,7 +42,7 @@ test('a full batch of windows fits one shared field', () => {
   expect(WINDOW.size * WINDOWS_MAX).toBeLessThanOrEqual(512 * 1024);
 });
 
-/** A sketch between others, whose words it must leave alone. */
+/** Places a sketch in the middle of an array, whose other words it must not overwrite. */
 const newSketch = (slots: number): readonly [Uint32Array, Distinct] => [
   new Uint32Array(distinctWords(slots) + HEAD_WORDS + 2),
   { head: 1, at: 1 + HEAD_WORDS, slots },
@@ -90,7 +90,7 @@ test('a sensor that sees only one direction knows it in the first minute of 1970
 });
 
 test('what a sketch says of any span is what its slots say, late and unmarked items included', () => {
-  // Times that are near each other, and some that are further apart than the sketch counts by seconds.
+  // Some times are close together, and others are further apart than the span that the sketch tracks per second.
   const time = fc.oneof(fc.integer({ min: 1, max: 4 }), fc.integer({ min: 1, max: 200 }));
   const hits = fc.array(fc.tuple(fc.nat(31), time, fc.boolean()));
   fc.assert(
@@ -118,7 +118,7 @@ test('a scan shows as distinct failed ports of its source', () => {
   expect(Math.abs(window.of('failedPairs') - 200)).toBeLessThan(25);
   expect(window.of('failedPeers')).toBe(1);
   expect(window.of('handshakes')).toBe(0);
-  // The first packets are counted once the address is remembered.
+  // The first few packets are missing, because counting starts only once the address is tracked.
   expect(window.of('synOnly')).toBeGreaterThanOrEqual(197);
 });
 
@@ -136,7 +136,7 @@ test('a connection that is completed is no failed attempt, a refused one is', ()
   expect(closed.of('rst')).toBeGreaterThanOrEqual(28);
 });
 
-/** Datagrams to a port each, with what hops they have left. */
+/** Returns one UDP probe for each TTL, each to the next port, as traceroute sends them. */
 const probes = (from: string, to: string, ttls: readonly number[]): Packet[] =>
   ttls.map((ttl, i) => ({
     ...{ atMs: 3_000 + i * 40, from, to, ttl, protocol: 17, fromPort: 40_000 },

@@ -14,7 +14,7 @@ const incidents = (seed: number, count: number, truth: Truth) => {
   });
 };
 
-/** The expected calibration error: how far the share of right incidents is from what was stated, in tenths of the scale. */
+/** The expected calibration error: the gap between the stated confidence and the share of true incidents, over ten bins. */
 const errorOf = (all: ReturnType<typeof incidents>, stated: Truth): number => {
   const tenths = Map.groupBy(all, ({ confidence }) => Math.floor(10 * stated(confidence)));
   const gaps = [...tenths.values()].map((own) =>

@@ -205,7 +205,7 @@ test('a policy is in the kernel so long after the first word that its block is c
   hear('policyUpdates', [policy], 1010);
   hear('policyAcks', [ackAt(1025)], 1040);
   expect(measured()).toMatchObject([{ value: 0.025 }]);
-  // Of another agent, or sent again: the first one counts.
+  // Only the first ack is measured, not a repeated one or that of another agent.
   hear('policyAcks', [ackAt(1500)], 1600);
   expect(measured()).toEqual([]);
 });
@@ -245,7 +245,7 @@ test('an incident is remembered whose policy an agent has taken back for the sak
   expect([...state.ledger.changes.harms]).toEqual([[id, 10]]);
 });
 
-/** The state of a run that has caused nothing, and in which one block was committed. */
+/** Reaches the end of a run that has published no detection, and in which one block was committed. */
 const settled = (): void => {
   arrive('commits', commit(0, 0), commit(1, 0));
   core.step(state, { kind: 'drained', published: 0, node }, fx, 12);

@@ -12,7 +12,7 @@ test('a report whose anomaly never arrives is dropped after a million newer ones
   const kept = store.statement<[], { anomaly: string }>('SELECT anomaly FROM early_reports');
   const ids = () => kept.all().map(({ anomaly }) => anomaly);
   reports.save([reportOf('first'), reportOf('second')]);
-  // One row stands for those in between: only the numbers count.
+  // Only the row numbers matter, so one row can stand in for all those in between.
   store.statement<[]>("INSERT INTO early_reports VALUES (999999, 'between', '{}')").run();
   reports.save([reportOf('millionth')]);
   expect(ids()).toContain('first');

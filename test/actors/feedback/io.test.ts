@@ -71,7 +71,7 @@ test('the newest word of each agent on a policy is kept, for two weeks', async (
   await hear('p1', 'a2', 'applied', 2);
   await hear('p1', 'a1', 'applied', 3);
   await hear('p2', 'a1', 'failed', 4);
-  // The refusal of a bad copy shows only where the agent has said nothing else.
+  // An ack that rejects a corrupt copy is kept only if that agent has sent no other ack for the policy.
   await hear('p1', 'a2', 'failed', 5, 'bad-signature');
   await hear('p1', 'a3', 'failed', 6, 'bad-signature');
   expect(await saidOf('p1')).toEqual(['a3 failed', 'a1 applied', 'a2 applied']);

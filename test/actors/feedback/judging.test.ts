@@ -1,4 +1,4 @@
-/** What people say of incidents: kept in the store, by the actor and by the command `judge` beside it. */
+/** Users' verdicts on incidents, which both the actor and the command `judge` write to the store. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { commands } from '#actors/feedback/cli.ts';

@@ -1,4 +1,4 @@
-/** Thresholds move by the words in the store: each change is an event that can be taken back. */
+/** Stored verdicts adjust the thresholds. Each change is recorded and can be reverted. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { anomalyDetail } from '#actors/api/schemas/anomalies.ts';
@@ -19,7 +19,7 @@ const DAY_MS = 86_400_000;
 const { thresholds } = config.parse({});
 const configured = new TextEncoder().encode(JSON.stringify(thresholds));
 
-/** Incidents at a confidence of 0.73, each of another address or all of the same. */
+/** Returns incidents with a confidence of 0.73, each from a different address unless `isOneAddress`. */
 const incidents = (count: number, isOneAddress = false) =>
   Array.from({ length: count }, (_, k) =>
     stored(`i${k}`, isOneAddress ? '198.51.100.7' : `198.51.100.${k}`, 0.73),
@@ -187,7 +187,7 @@ test('a month of policies that hurt clients moves nothing, and proposes a step t
     ...{ code: 0, said: expect.stringMatching(/^1 .* port_scan 0\.7 -> 0\.72: .* has accepted: /) },
   });
   expect(await host.scanAt(Date.now())).toBe(0.72);
-  // One step a day, whoever takes it.
+  // A threshold moves at most one step a day, whether automatically or by hand.
   expect(await detection(folder, 'accept', 'x.yaml', 'port_scan')).toMatchObject({ code: 1 });
   expect(await detection(folder, 'revert', 'x.yaml', '1')).toMatchObject({ code: 0 });
   expect(await host.scanAt(Date.now() + 9 * DAY_MS)).toBe(0.7);
@@ -268,7 +268,7 @@ test('an accepted change outlasts the verdicts that its proposal had weighed, bu
   expect(await detection(folder, 'accept', 'x.yaml', 'port_scan')).toMatchObject({ code: 0 });
   const laterMs = Date.now() + 2 * DAY_MS;
   expect(await host.scanAt(laterMs)).toBe(0.72);
-  // Harm that nobody has accepted cannot hold the threshold up.
+  // Reports of harm do not keep the threshold raised unless somebody accepts their proposal.
   await host.hurt(ids.slice(14), laterMs);
   await confirm(ids.slice(2, 5), laterMs);
   expect(await host.scanAt(laterMs)).toBe(0.7);

@@ -1,4 +1,4 @@
-/** What several agents say of one policy, put into one word. */
+/** How the acks of several agents for one policy are combined into one status. */
 import { expect, test } from 'vitest';
 import {
   EARLY_MAX,

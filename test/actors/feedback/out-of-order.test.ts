@@ -134,7 +134,7 @@ test('a detection that is read again keeps its end, although memory has forgotte
   await hear('commits', commit(0), commit(1));
   await save();
   const ended = await stored();
-  // This is what FINISHED_MAX newer detections do.
+  // This simulates eviction by FINISHED_MAX newer detections.
   clear(ledger.finished);
   await hear('anomalies', anomaly());
   await save();

@@ -1,4 +1,4 @@
-/** How people's words move a threshold: within bounds, by evidence, and to a place where it stays. */
+/** Users' verdicts move a threshold only within bounds and on enough evidence, and the threshold converges. */
 import { expect, test } from 'vitest';
 import {
   type Judged,
@@ -13,7 +13,7 @@ const CONFIGURED = 0.7;
 const said = (isRight: boolean, confidence: number, count: number): Judged[] =>
   Array.from({ length: count }, () => ({ isRight, confidence }));
 
-/** A step a day until nothing moves any more, at most a year. */
+/** Returns the raise after a year of daily steps. */
 const settled = (judged: readonly Judged[], from = 0): number => {
   let raise = from;
   for (let day = 0; day < 365; day += 1) raise = nextRaise(judged, CONFIGURED, raise)?.to ?? raise;
@@ -61,7 +61,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
       for (let k = 0; k < 12; k += 1) {
         const isAttack = k % 3 === 0;
         const confidence = isAttack ? between(0.78, 1) : between(0.7, 0.76);
-        // What is not reported is not judged; one word in twenty is a mistake.
+        // Only reported incidents get a verdict, and one verdict in twenty is wrong.
         if (confidence <= raisedBy(CONFIGURED, path.at(-1)!)) continue;
         judged.push({ confidence, isRight: isAttack !== chance.real() < 0.05 });
       }

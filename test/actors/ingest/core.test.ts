@@ -239,10 +239,10 @@ test('a producer over its quota does not slow another one, and loses nothing its
   for (const tx of others) host.message(tx);
   expect(idsOf(host.take())).toEqual(idsOf([...flood.slice(0, 2), ...others]));
   commit(host, host.take());
-  // Not finished before they are in a block: a restart reads them again.
+  // The offset does not pass the held messages until they are in a block, so a restart would read them again.
   expect(host.mark(ANOMALIES)).toBe(2);
   host.advance(60_000);
-  // In their order, whatever came behind them.
+  // The held messages are released in their original order.
   expect(idsOf(host.take())).toEqual(idsOf(flood.slice(2, 4)));
   expect(letters(host)).toEqual([]);
 });

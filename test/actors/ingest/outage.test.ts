@@ -27,7 +27,7 @@ const start = async (settings: Parameters<typeof ingestHost>[0] = {}): Promise<N
   return { ingest: ingestHost(settings, genesis), executor, parent: genesisParent(executor) };
 };
 
-/** What a leader has been told last. */
+/** Returns `latestMs` from ingest's last `pending` message to the leader. */
 const latestOf = ({ ingest }: Node): number => {
   const told = ingest.seen.flatMap(({ message }) => {
     const { kind, latestMs } = (message ?? {}) as { kind?: string; latestMs?: number };
@@ -36,7 +36,7 @@ const latestOf = ({ ingest }: Node): number => {
   return told.at(-1) || Number.POSITIVE_INFINITY;
 };
 
-/** One more block, as a leader makes it, and its commit; how many transactions it carries. */
+/** Builds and commits one more block, as a leader does. Returns its number of transactions. */
 const agree = (node: Node): number => {
   const { ingest, executor, parent } = node;
   const timeMs = headerTime(parent.header.timeMs, ingest.driver.nowMs, latestOf(node));
@@ -82,14 +82,14 @@ test('what was admitted during hours without a quorum is agreed on when it is ba
   }
   expect(numbers.filter((n) => stands(node, n) !== true)).toEqual([]);
   expect(letters(node.ingest)).toEqual([]);
-  // The clock of the chain is on time again, and takes new messages at once.
+  // The chain's time has caught up, so a new message gets into a block at once.
   node.ingest.message(message(node, 99));
   expect(agree(node)).toBe(1);
   expect(node.ingest.driver.nowMs - node.parent.header.timeMs).toBeLessThan(MINUTE_MS);
   node.executor.close();
 });
 
-/** Ingest after a restart: it reads the same bus from its mark, which is that of nothing finished. */
+/** Restarts ingest on the same bus. No offset was committed, so it reads from the beginning. */
 const restarted = (node: Node, settings: Parameters<typeof ingestHost>[0] = {}): Node => {
   const ingest = ingestHost(settings, genesis);
   ingest.advance(node.ingest.driver.nowMs - ingest.driver.nowMs);
@@ -148,7 +148,7 @@ test('a validator that returns writes no dead letters for what the others have c
   for (const [at, record] of recordsIn(others.ingest.bus, TOPICS.anomalies).entries()) {
     appendTo(ingest.bus, TOPICS.anomalies, record);
     ingest.redeliver(TOPICS.anomalies, at);
-    // It reads the bus ahead of its chain.
+    // The validator reads each message from the bus before it gets the block that contains it.
     if (at >= 2) ingest.send(blocks[at - 2]!);
     if (at % 3 === 2) ingest.send({ kind: 'catchingUp' });
   }

@@ -1,4 +1,4 @@
-/** How a message goes through ingest, as a transcript: `>` is what it receives, indented what it does. */
+/** A transcript of a message's way through ingest. Lines with `>` are inputs, and indented lines are effects. */
 import { expect, test } from 'vitest';
 import { crypto } from '#native/crypto.ts';
 import { utf8 } from '#proto/bytes.ts';

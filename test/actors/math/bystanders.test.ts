@@ -10,7 +10,7 @@ import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
 
 const settings = config.parse({});
 
-/** The first reason of each accusation of C2, and whom it is about. `features` are the same for all flows. */
+/** Returns the first reason and the subject of each C2 finding. `features` apply to all flows. */
 const accused = (flows: readonly Flow[], features: [number, number][] = []): string[] => {
   const batch = batchOf(flows);
   const vectors = floatsOf(batch.vectors);

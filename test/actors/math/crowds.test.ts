@@ -1,4 +1,4 @@
-/** Tables that are full: who is forgotten must not be accused for it, and no crowd hides an attacker. */
+/** When tables are full, eviction must neither cause false alarms nor hide an attacker. */
 import { expect, test } from 'vitest';
 import { config } from '#actors/math/config.ts';
 import { type Commands, core, type Self } from '#actors/math/core.ts';
@@ -17,7 +17,7 @@ const foundIn = (...flows: readonly Flow[]): readonly string[] => {
   return [...new Set(found.map(({ reasons }) => reasons[0].feature))];
 };
 
-/** Another host visits so many servers, each of them so often. */
+/** Another host visits `servers` servers, `times` times each. */
 const crowd = (atS: number, servers: number, times = 1): Flow[] =>
   Array.from({ length: servers }, (_, i) =>
     calls(times, 2, { from: '10.0.0.99', to: `198.18.${atS % 251}.${i}` }, atS + 3 * i),

@@ -1,4 +1,4 @@
-/** What speaks against a stranger is weighed together: no point accuses anybody alone. */
+/** Weak signs against an external server are weighed together. None of them causes a finding alone. */
 import { expect, test } from 'vitest';
 import { DOUBT_WORDS } from '#actors/ensemble/explain/doubt-words.ts';
 import { config } from '#actors/math/config.ts';
@@ -44,7 +44,7 @@ const keys: Flow = {
 test('a certificate that vouches for itself is held against a server only where no browser has called it', () => {
   expect(accusedOf(keys)).toEqual([DOUBTED]);
   expect(accusedOf({ ...keys, doubts: DOUBT.selfMade | anybodys })).toEqual([]);
-  // Tor says names that nobody has asked for.
+  // Tor sends server names that were never looked up in DNS.
   const tor = {
     ...keys,
     clues: CLUE.hello | CLUE.lone,
@@ -84,7 +84,7 @@ test('data are carried off where more speaks for it than their size', () => {
   const { scripted, dropPlace } = DOUBT;
   expect(accusedOf({ ...load, doubts: scripted | unnamed })).toEqual([STOLEN]);
   expect(accusedOf({ ...load, doubts: scripted })).toEqual([]);
-  // A release for a server with a name.
+  // A script uploads a release archive to a server that it has looked up by name.
   expect(accusedOf({ ...load, doubts: scripted | DOUBT.archive })).toEqual([]);
   expect(accusedOf({ ...load, doubts: scripted | unnamed, down: 4e6 })).toEqual([]);
   const left = { ...load, port: 443, doubts: dropPlace };
@@ -93,7 +93,7 @@ test('data are carried off where more speaks for it than their size', () => {
   expect(accusedOf(fetched, left)).toEqual([STOLEN]);
 });
 
-/** Datagrams to so many strangers; every `answered`th one answers, and so do those that are `alive`. */
+/** Sends datagrams to `peers` external hosts. Every `answered`th one responds, and so do those that are `alive`. */
 const asked = (
   peers: number,
   answered: number,
@@ -170,7 +170,7 @@ test('a game that its launcher has updated may speak its own language', () => {
   const update = { ...web(DOUBT.stated), clues: CLUE.asks | CLUE.program | CLUE.fetches };
   const game: Flow = { atS: 30, to: '203.0.113.10', port: 13_000, clues: CLUE.unheard };
   expect(accusedOf(update, game)).toEqual([]);
-  // Somebody has installed it by its name; without one it is suspicious.
+  // A download whose URL names an executable is an ordinary installation. Without such a name it is suspicious.
   expect(accusedOf({ ...update, doubts: 0 }, game)).toEqual([]);
   const nameless = { ...update, doubts: 0, clues: CLUE.asks | CLUE.program };
   expect(accusedOf(nameless, game)).toEqual(['malware_c2 habit.afterProgram']);

@@ -70,7 +70,7 @@ const network = (learnHours = 1) => {
     const { reasons } = fx.take().at(-1)!.message as { readonly reasons: Uint8Array };
     return JSON.parse(Buffer.from(reasons).toString()) as Finding[];
   };
-  /** All findings of so many minutes, in which these hosts do something beside the browsing. */
+  /** Returns the findings of `minutes` minutes, in which `doings` happen in addition to the browsing. */
   const run = (minutes: number, ...doings: Doing[]): Finding[] =>
     Array.from({ length: minutes }, () => step(doings)).flat();
   const skip = (minutes: number): void => {
@@ -137,7 +137,7 @@ test('what is rare, but was there while it learnt, is not accused', () => {
 
 const HARVEST: Fields = { flows: 300, handshakes: 300, distinctPeers: 1, distinctPorts: 1 };
 
-/** A network in which somebody has had such a minute once. */
+/** Returns a network in which one host had a single minute of HARVEST traffic during the learning period. */
 const afterBurst = () => {
   const all = network();
   all.run(1, ['10.0.0.50', HARVEST]);

@@ -47,7 +47,7 @@ test('forty calls with gaps that were drawn between two bounds are accused, and 
   expect(called([...gaps, 1.5])).toEqual([]);
 });
 
-/** The numbers of calls from one at MASTER to the next, which happen to be neither equal nor large. */
+/** The numbers of calls between one call to MASTER and the next. They are small and irregular. */
 const TURNS = [4, 1, 6, 3, 8, 5, 4, 1, 3, 5, 2, 7, 4];
 
 /** A program that sleeps for `sleepsS` in turn, and calls MASTER or one of five other addresses. */

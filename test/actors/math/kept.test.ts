@@ -6,7 +6,7 @@ import { entriesOf } from '#proto/lru.ts';
 const SEED = 20_261_221;
 const SIZE_MAX = 6;
 
-/** The same by the plainest means: of each half the keys, least recent first. */
+/** The reference model: a list of keys for each half of the cache, least recently used first. */
 const modelOf = () => {
   const fresh: string[] = [];
   const settled: string[] = [];
@@ -39,7 +39,7 @@ test('the least recent gives way, in whatever order things come, come again and 
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      // Two that take turns: what was renewed last may have been in the other one.
+      // Two caches are used in turn, so the most recently renewed entry may belong to the other one.
       const pairs = [0, 1].map(() => ({ kept: newKept<number>(SIZE_MAX), model: modelOf() }));
       for (const { of, key, settles } of steps) {
         const { kept, model } = pairs[of]!;

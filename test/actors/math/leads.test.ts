@@ -1,4 +1,4 @@
-/** Who is led by the one that he has called: by what he answers after pauses, or by the certificate of a stranger. */
+/** Detecting remote control of a host from the traffic that follows pauses, or from an external server's certificate. */
 import { expect, test } from 'vitest';
 import { config } from '#actors/math/config.ts';
 import { judgeHabits, newHabits } from '#actors/math/habits/habits.ts';
@@ -7,7 +7,7 @@ import { DOUBT } from '#proto/doubts.ts';
 import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
 
 const settings = config.parse({});
-/** The first reason of each accusation. */
+/** Returns the first reason of each finding. */
 const reasonsOf = (flows: readonly Flow[]): readonly (string | undefined)[] =>
   judgeHabits(settings, newHabits(settings), batchOf(flows)).map((one) => one.reasons[0].feature);
 
@@ -37,7 +37,7 @@ test('two reports to a server without a name are as good as four to one that has
   expect(reasonsOf(reports(2, CLUE.numbered))).toEqual(['habit.blindReports']);
   expect(reasonsOf(reports(3, 0))).toEqual([]);
   expect(reasonsOf(reports(4, 0))).toEqual(['habit.blindReports']);
-  // In the clear at the port of TLS, whatever the page is called.
+  // Plaintext uploads to port 443 count as such reports, whatever their path.
   const hidden = calls(2, 70, { port: 443, clues: CLUE.asks | CLUE.sends });
   expect(reasonsOf(hidden)).toEqual(['habit.blindReports']);
 });
@@ -94,7 +94,7 @@ test.each([
   ['nothing else', 12, 443, CLUE.lone],
 ])('short talks with a stranger by his own certificate: with %s, %i are enough', (...row) => {
   const [, count, port, clues] = row;
-  // Without a rhythm, as others judge that.
+  // The intervals are irregular, so that beacon detection does not fire instead.
   const talks = calls(count, 60, { port, clues }).map((one, i) => ({
     ...one,
     atS: 10 * i * i,
@@ -137,7 +137,7 @@ test('who opens the administrative shares of many hosts is looked at, and who op
       ...{ atS: 9 * i, to: `10.0.0.${50 + i}`, port: 445, clues: CLUE.adminShare },
     }));
   expect(reasonsOf(shares(8))).toEqual(['habit.adminShares']);
-  // Somebody has work there, and reads files.
+  // A host that reads files from the shares is doing ordinary work.
   expect(reasonsOf(shares(8).map((one) => ({ ...one, down: 60_000 })))).toEqual([]);
   expect(reasonsOf(shares(7))).toEqual([]);
 });

@@ -22,7 +22,7 @@ const B = '192.0.2.2';
 const NONE = new Uint8Array(0);
 const settings = config.parse({});
 
-/** A minute and more of a host that is visited three times a second. */
+/** Returns ordinary traffic in which a host is visited three times a second. */
 const calm = (seconds: number): Packet[] =>
   Array.from({ length: seconds * 3 }, (_, i) =>
     session(i * 333, A, 2_000 + (i % 5_000), B, 443, 400),
@@ -125,7 +125,7 @@ test('a shift that stays is learnt anew after the longest freeze', () => {
 
 test('the distance of Mahalanobis knows what goes together, and minds no volume', () => {
   const baseline = newBaseline();
-  /** Packets, bytes, flows, peers, ports, unanswered, logins, two entropies. */
+  /** The elements are packets, bytes, flows, peers, ports, unanswered attempts, logins and two entropies. */
   const window = (volume: number, flows: number, peers: number): Float64Array =>
     Float64Array.of(volume, volume + 5, flows, peers, 1, 0, 0, 1, 2);
   for (let i = 0; i < 400; i += 1) {

@@ -155,7 +155,7 @@ test('a host that has administered many others is excused only while it keeps do
   expect(isFound([], 45 * DAY_S)).toBe(true);
   expect(isFound(servers(5), 45 * DAY_S)).toBe(true);
   expect(isFound(servers(DAY_S), 71 * DAY_S)).toBe(true);
-  // A monthly round.
+  // A round that is repeated every month stays excused.
   expect(isFound([...servers(5), ...servers(5, 31 * DAY_S)], 62 * DAY_S)).toBe(false);
 });
 
@@ -225,7 +225,7 @@ test('popular services do not make a host forget its routine with a rare server'
       ...popular.flatMap((one) => [21, 22].map((n) => ({ ...one, from: `10.0.0.${n}` }))),
       ...calls(7, 600),
       ...popular.flatMap(({ to }, i) => calls(7, 600, { to }, 200 + i)),
-      // While the host is away, the pairs of another one replace its series.
+      // While the host is away, another host's connections evict its time series.
       ...many(140, (i) => ({ to: `30.${i}.0.1` })).flatMap(({ to }, i) =>
         calls(2, 2, { from: '10.0.0.21', to }, 9_000 + 5 * i),
       ),
@@ -255,9 +255,9 @@ test('polling that DHCP moves to the address of another machine is not new', () 
   expect(found(before({ up: 900 }))).toEqual(C2);
   expect(found(before({ down: 900 }))).toEqual(C2);
   expect(found(before({}, 1_200))).toEqual(C2);
-  // The other address goes on, so this is a second machine.
+  // The other address keeps polling, so this is a second machine.
   expect(found(before(), before({}, 600, 100))).toEqual(C2);
-  // A beacon that was new at the other address stays one.
+  // Polling that already counted as a new beacon at the other address still does.
   expect(found(before({}, 600, 20_000))).toEqual(C2);
 });
 

@@ -4,7 +4,7 @@ import { newHosts } from '#actors/math/habits/hosts.ts';
 import { heedOrders, newOrders } from '#actors/math/habits/orders.ts';
 import { CLUE } from '#proto/clues.ts';
 
-/** Whether a host that asks a web server for small pages at these times, and hears the same each time, is accused of waiting for orders. */
+/** Whether a host is flagged as polling for commands if it requests small pages at these times and always gets the same response. */
 const isAccused = (asked: readonly { readonly atS: number; readonly path: number }[]): boolean => {
   const [orders, hosts] = [newOrders(100), newHosts(100)];
   return asked

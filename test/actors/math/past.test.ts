@@ -1,4 +1,4 @@
-/** What a host did before, and how it goes about things, is weighed with what it does now. */
+/** A host's earlier behaviour is weighed together with its current flows. */
 import { expect, test } from 'vitest';
 import { DOUBT_WORDS } from '#actors/ensemble/explain/doubt-words.ts';
 import { config } from '#actors/math/config.ts';
@@ -24,7 +24,7 @@ const keys: Flow = {
   clues: CLUE.hello | CLUE.lone | CLUE.nameless,
 };
 
-/** The same again, by the clock. */
+/** Repeats the flow `count` times at a fixed interval. */
 const again = (flow: Flow, count: number, everyS: number): Flow[] =>
   Array.from({ length: count }, (_, i) => ({ ...flow, atS: flow.atS + i * everyS }));
 
@@ -48,11 +48,11 @@ test('a list of masters of whom most are gone is tried by number', () => {
   };
   expect(tried(3, unnamed)).not.toEqual([]);
   expect(tried(1, unnamed)).toEqual([]);
-  // Who was led there by a name looks for somebody else.
+  // Failed connections to addresses that came from DNS do not suggest a built-in list of C2 servers.
   expect(tried(3, 0)).toEqual([]);
 });
 
-/** Calls in vain at these times, s, and two words with a stranger in a language of their own. */
+/** Returns the findings for failed connections at these seconds, plus two flows to MASTER in an unknown protocol. */
 const foundAfter = (...triedS: readonly number[]): readonly string[] => {
   const met: Flow = {
     ...{ atS: 10, to: MASTER, port: 28_786, clues: CLUE.unheard, doubts: unnamed },
@@ -193,11 +193,11 @@ test('what is left where anybody may leave files is stolen where no browser left
   expect(accusedOf({ ...load, doubts: dropPlace | anybodys })).toEqual([STOLEN]);
   expect(accusedOf({ ...load, doubts: dropPlace })).toEqual([]);
   expect(accusedOf({ ...load, doubts: tool })).toEqual([]);
-  // Where a capture does not tell who is at work, people have looked at the place before.
+  // A truncated ClientHello does not show whether the client is a browser. An earlier visit to the site then excuses the upload.
   const half = { ...load, doubts: dropPlace | DOUBT.halfHello };
   expect(accusedOf(half)).toEqual([STOLEN]);
   expect(accusedOf({ ...half, atS: 0, up: 900, down: 9e5 }, half)).toEqual([]);
-  // A text is short, and each has a conversation of its own.
+  // Uploads to a paste site are small, and each uses its own connection.
   const texts = again({ ...load, up: 40_000, down: 5_000, doubts: dropPlace | tool }, 12, 31);
   expect(accusedOf(...texts)).toContain(STOLEN);
   expect(accusedOf(...texts.slice(0, 3))).toEqual([]);
@@ -212,7 +212,7 @@ test('what was read from a share leaves at once', () => {
   expect(accusedOf(read, { ...load, doubts: tool })).toEqual([STOLEN]);
   // A person sends a file to a customer.
   expect(accusedOf(read, load)).toEqual([]);
-  // By FTP it has a connection of its own, at a port of no service.
+  // FTP sends the file over a separate data connection to a high port.
   const file: Flow = { ...load, port: 36_240, clues: CLUE.unheard };
   expect(accusedOf(read, file)).toEqual([STOLEN]);
 });

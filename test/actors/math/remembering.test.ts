@@ -1,4 +1,4 @@
-/** What the engine knows of hosts outlives it: core and io together, on a disk. */
+/** The engine's knowledge of hosts survives a restart. Core and io run together on a real disk. */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ type Source = { readonly epoch?: number; readonly end?: boolean; readonly isReco
 const RECORDED: Source = { isRecorded: true };
 const WHOLE: Source = { isRecorded: true, end: true };
 
-/** One life of the actor: what it says of flows, and its end. */
+/** Starts the actor on the folder, and returns functions to judge flows and to stop it. */
 const live = async (dataDir: string, own: MathConfig = settings) => {
   const delivered: Self[] = [];
   const warnings: string[] = [];
@@ -164,7 +164,7 @@ test('a table that an earlier version lacked within one kind of habit is begun e
   expect(accused([{ atS: 0, to: MASTER, down: 9e5, doubts: DOUBT.dropPlace }])).toBe(0);
 });
 
-/** What each of several lives in one folder finds. */
+/** Runs the actor several times on one folder, and returns the number of findings of each run. */
 const foundBy = async (...lives: readonly [readonly Flow[], Source?][]): Promise<number[]> => {
   const folder = temporaryFolder();
   const found: number[] = [];

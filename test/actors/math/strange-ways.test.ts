@@ -1,4 +1,4 @@
-/** Masters among honest sites and behind resolvers, and data that leave by doors that stand open. */
+/** C2 servers that hide among legitimate sites or behind resolvers, and exfiltration through services that were left open. */
 import { expect, test } from 'vitest';
 import { DOUBT_WORDS } from '#actors/ensemble/explain/doubt-words.ts';
 import { habitWords } from '#actors/ensemble/explain/habit-words.ts';
@@ -64,7 +64,7 @@ test('coded reports go to pages of many sites at which nobody has looked', () =>
       ...{ atS: 20 * i, to: `203.0.${i}.80`, port: 80, doubts, clues },
     }));
     const batch = batchOf(flows);
-    // Each has a page of its own.
+    // Each flow requests a different page.
     for (let row = 0; row < count; row += 1) {
       FLOW.set.domainHead(recordsOf(batch.columns), row, row + 1);
     }
@@ -85,7 +85,7 @@ const knocks = (count: number, over: Partial<Flow> = {}, apart = 1): Flow[] =>
 test('the same few words for a hundred sites, once each, hide which of them counts', () => {
   expect(accusedOf(...knocks(45))).toEqual(['malware_c2 knocks']);
   expect(accusedOf(...knocks(35))).toEqual([]);
-  // A browser, and a reader of news that brings nothing.
+  // Neither a browser nor a feed reader that uploads nothing is flagged.
   expect(accusedOf(...knocks(45, { doubts: 0 }))).toEqual([]);
   expect(accusedOf(...knocks(45, { up: 700 }))).toEqual([]);
   const various = knocks(45).map((one, i) => ({ ...one, up: 900 + 300 * (i % 9) }));
@@ -194,7 +194,7 @@ test('a stranger takes what is in a database or a share that stands open', () =>
   ]);
   expect(taken({ port: 443 })).toEqual([]);
   expect(taken({ down: 4e5 })).toEqual([]);
-  // A program elsewhere works with the database all day.
+  // An external application uses the database all day.
   const work = (everyS: number): readonly string[] =>
     accusedOf(
       ...Array.from({ length: 12 }, (_, i) => ({
@@ -204,14 +204,14 @@ test('a stranger takes what is in a database or a share that stands open', () =>
   expect(work(120)).toEqual([]);
   expect(work(20)).toEqual(['data_exfil takenBytes']);
   expect(taken({ up: 3e6 })).toEqual([]);
-  // Over TLS, with a password, from a server for everybody, and by a colleague.
+  // Nothing is reported for TLS, for a login with a password, for a public server, or for an internal client.
   expect(taken({ clues: CLUE.hello })).toEqual([]);
   expect(taken({ port: 873, doubts: DOUBT.stated })).toEqual([]);
   expect(taken({ to: '198.51.100.7' })).toEqual([]);
   expect(taken({ from: '10.0.0.9' })).toEqual([]);
 });
 
-/** Six letters of a domain as a record has them. */
+/** Packs six characters of a domain into a number, as flow records store them. */
 const packed = (letters: string): number =>
   [...letters.padEnd(6).slice(0, 6)].reduce(
     (number, letter) => 39 * number + DOMAIN_LETTERS.indexOf(letter) + 1,
@@ -238,7 +238,7 @@ test('the longest names carry something away, also from several hosts', () => {
   };
   expect(asked(95)).toEqual(['data_exfil nameBytes']);
   expect(asked(60)).toEqual([]);
-  // A guard against malware asks for sites like this.
+  // Antivirus software sends such long names to look up the reputation of sites.
   expect(asked(95, 'e5.sk')).toEqual([]);
 });
 
@@ -281,7 +281,7 @@ test('orders come in answers, each under a name of its own', () => {
   expect(told(40, 250)).toEqual(['malware_c2 answerBytes']);
   expect(told(40, 60)).toEqual([]);
   expect(told(40, 250, 0)).toEqual([]);
-  // A mail server asks for the keys of others.
+  // A mail server looks up a few DKIM keys.
   expect(told(4, 250)).toEqual([]);
 });
 

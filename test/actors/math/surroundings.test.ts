@@ -1,4 +1,4 @@
-/** What is known of the two ends of a conversation from before it is weighed with what they say. */
+/** Earlier knowledge about a connection's two hosts is weighed together with its content. */
 import { expect, test } from 'vitest';
 import { DOUBT_WORDS } from '#actors/ensemble/explain/doubt-words.ts';
 import { config } from '#actors/math/config.ts';
@@ -54,7 +54,7 @@ test('a program that reports to a name found among others that do not exist has 
 });
 
 test('a program that keeps calling a cheap name waits for something, and one that looks for news does not', () => {
-  // By no clock, and with more or less to say each time.
+  // Both the intervals and the sizes vary.
   const calling = (everyS: number): Flow[] =>
     calls(14, everyS, { ...asProgram, context: cheap }).map((flow, i) => ({
       ...flow,
@@ -101,7 +101,7 @@ test('the side of the victim is enough where its words have a known form, and mi
   const half = batchOf([{ ...own, doubts: DOUBT.stockName }]);
   FLOW.set.forwardPackets(recordsOf(half.columns), 0, 10);
   expect(judge(half).map(({ threat }) => threat)).toEqual(['malware_c2']);
-  // The recording begins with a word of the server.
+  // The first captured packet comes from the server.
   const late = batchOf([
     { atS: 0, from: MASTER, to: '10.0.0.20', port: 41_000, isLater: true, doubts: DOUBT.mine },
   ]);
@@ -110,7 +110,7 @@ test('the side of the victim is enough where its words have a known form, and mi
 });
 
 const CALLS = 'malware_c2 habit.calls';
-/** A program at a server with a name and an ordinary certificate, each minute; `blurS`: its clock is off by as much. */
+/** A program calls a server with a name and an ordinary certificate once a minute, with up to `blurS` seconds of jitter. */
 const series = (blurS: number, over: Partial<Flow> = {}, fromS = 0): Flow[] =>
   calls(30, 60, { ...asProgram, ...over }, fromS).map((flow, i) => ({
     ...flow,
@@ -120,12 +120,12 @@ const series = (blurS: number, over: Partial<Flow> = {}, fromS = 0): Flow[] =>
 test('programs that look for news keep their clock, and those that wait for orders blur it', () => {
   expect(accusedOf(...series(0.5))).toEqual([]);
   expect(accusedOf(...series(6))).toEqual([CALLS]);
-  // Something else speaks against the server.
+  // Calls without jitter are flagged if there is another suspicious sign.
   expect(accusedOf(...series(0.5, { doubts: tool | knowsItself }))).toEqual([CALLS]);
-  // Systems remember names, so that nobody was heard asking for it.
+  // A missing DNS lookup is not such a sign, because hosts cache names.
   expect(accusedOf(...series(0.5, { doubts: tool | unnamed }))).toEqual([]);
   expect(accusedOf(...series(0.5, { clues: CLUE.hello | CLUE.lone }))).toContain(CALLS);
-  // Nobody called there in the first hour.
+  // They are also flagged if no host contacted the server in the sensor's first hour.
   const known: Flow = { atS: 0, to: '203.0.113.200' };
   expect(accusedOf(known, ...series(0.5, {}, 4_000))).toEqual([CALLS]);
 });
@@ -147,7 +147,7 @@ test('a script may report by number each minute, if anybody can read what it say
 test('people order programs about in chats, too, and their clients ask what the server can do', () => {
   const chat: Flow = { atS: 0, to: MASTER, port: 6_667, clues: CLUE.commands | CLUE.unheard };
   expect(accusedOf(chat)).toEqual(['malware_c2 habit.herdedOrders']);
-  // It may go on for days.
+  // An IRC session may last for days, so its greeting also excuses its later flows.
   const greeting = { ...chat, clues: CLUE.hello | CLUE.unheard };
   expect(accusedOf(greeting, { ...chat, atS: 900, isLater: true })).toEqual([]);
 });
@@ -194,7 +194,7 @@ test('whoever talks most of the time has no rhythm, however alike his few pauses
   expect(isRegular(20, 1, 0.2)).toBe(true);
   expect(isRegular(60, 0, 0.2)).toBe(true);
   expect(isRegular(6, 0.3, 40)).toBe(false);
-  // A single pause is like itself.
+  // A single pause has no variance, but that does not make it periodic.
   expect(isRegular(6, 0, 40)).toBe(false);
 });
 

@@ -1,4 +1,4 @@
-/** What somebody tries again and again over minutes to an hour, and ordinary life that looks like it. */
+/** Attempts that are repeated over minutes to an hour, and ordinary traffic that resembles them. */
 import { expect, test } from 'vitest';
 import { config } from '#actors/math/config.ts';
 import { newHabits } from '#actors/math/habits/habits.ts';
@@ -67,7 +67,7 @@ const judge = (
   return found.map(({ subject, threat, reasons: [{ feature }] }) => [subject, threat, feature]);
 };
 
-/** Sessions over TLS that end alike: the next one begins some seconds after the last. */
+/** TLS sessions of nearly equal size, which begin 0.3 to 1.1 seconds apart. */
 const guesses = (count: number, more: Partial<Flow> = {}): Flow[] => {
   let atS = 0;
   return Array.from({ length: count }, (_, i) => {
@@ -148,7 +148,7 @@ test('a scan that waits a minute between two ports is found within the hour', ()
       true,
     ),
   ).toEqual([]);
-  // Connections for files go to ports that were agreed upon.
+  // Data connections, such as those of FTP, go to negotiated high ports.
   expect(
     judge(
       slow.map((one, i) => ({ ...one, port: 30_000 + i })),
@@ -231,7 +231,7 @@ test('nobody needs thirty tickets at once', () => {
   // A server where many people log in gets an error before each of their tickets.
   const logins = asked(0.05, 1_500).flatMap((one) => [{ ...one, down: 150 }, one]);
   expect(judge(logins)).toEqual([]);
-  // Errors: somebody else counts them.
+  // Responses this small are Kerberos errors, which are counted elsewhere.
   expect(judge(asked(0.1, 150))).toEqual([]);
 });
 
@@ -241,7 +241,7 @@ test('who goes from one machine to the next, and stays logged in, is found at th
   });
   const chain = [login(3, 4, 60), login(2, 3, 30), login(1, 2, 1)];
   expect(judge(chain, [], false, 90)).toEqual([[2, 'malware_c2', 'habit.chainedLogins']]);
-  // One machine in between, or a login after the other.
+  // Neither a single jump host nor logins that do not overlap in time form a chain.
   expect(judge([login(2, 3, 30), login(2, 4, 60), login(1, 2, 1)], [], false, 90)).toEqual([]);
   expect(judge(chain, [], false, 20)).toEqual([]);
 });
@@ -266,7 +266,7 @@ test('a herd that tries one password each is found at its victim', () => {
     judgeTries(settings, tries, newHabits(settings), {
       ...{ ...batchOf(flows), windows: windows.length, aggregates: windowsOf(windows) },
     });
-  // Callers are counted once their server has refused somebody.
+  // A server's clients are counted only after it has refused a login.
   expect(found([], minutes.slice(0, 1))).toEqual([]);
   expect(found(bots, minutes.slice(1))[0]).toMatchObject({
     ...{ subject: 47, threat: 'brute_force' },

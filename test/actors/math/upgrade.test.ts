@@ -1,4 +1,4 @@
-/** Habits in the form in which commit 8746138f saved them, without the fields that were added since. */
+/** Habits in an older file format, which lacks some of today's fields. */
 import { expect, test } from 'vitest';
 import { config } from '#actors/math/config.ts';
 import { type Habits, judgeHabits, newHabits } from '#actors/math/habits/habits.ts';

@@ -30,9 +30,9 @@ type Flow = {
   packets?: number;
   payload?: number;
   broken?: boolean;
-  /** It begins in a protocol that is not known, at this port. */
+  /** If set, the flow goes to this port and begins in an unknown protocol. */
   unheardAt?: number;
-  /** Features that are otherwise than in a flow of our own. */
+  /** Overrides for features, which otherwise have the values that our own meter would give. */
   odd?: { readonly [N in FeatureName]?: number };
 };
 const batch = (seq: number, flows: readonly Flow[], windows = 0, epoch = 1): Self => {
@@ -146,9 +146,9 @@ test('of later parts of a connection only those are judged in which the server i
 });
 
 test('of a table that another program measured no flow is judged, and the log says so once', () => {
-  // CICFlowMeter counts the first packet twice, so that its mean is over one packet more.
+  // CICFlowMeter counts the first packet twice, so its mean is divided by one packet too many.
   const foreign = { odd: { pkt_len_mean: 300 / 9 } };
-  // In a long flow one packet more does not show.
+  // In a long flow, the extra packet changes the mean too little to be noticed.
   const long = { packets: 20_000, odd: { pkt_len_mean: 300 / 20_001 } };
   expect(asked([...Array.from({ length: 9 }, () => foreign), long])).toEqual([]);
   const one = opened({}, true);

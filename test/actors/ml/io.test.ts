@@ -12,7 +12,7 @@ const { vectors, scores } = JSON.parse(
   readFileSync(path.join(OWN_MODELS, 'parity.json'), 'utf8'),
 ) as { vectors: number[][]; scores: number[] };
 
-/** Only what this adapter uses; native calls are counted, and how many ran at once. */
+/** A minimal fake port, which tracks how many native calls run at once. */
 const port = () => {
   const delivered: Self[] = [];
   const seen = { inside: 0, most: 0 };

@@ -7,7 +7,7 @@ import { VECTORS } from './fixtures/known-flows.ts';
 const ML = new URL('../../../actors/ml/actor.ts', import.meta.url);
 const ENSEMBLE = new URL('./fixtures/asking-ensemble.ts', import.meta.url);
 const BATCHES = 150;
-/** What the model says without threads. */
+/** The model's scores when it runs directly in the test's thread. */
 let expected: readonly number[];
 beforeAll(async () => {
   const { run, close } = await openModel(OWN_MODELS, 'ddos');

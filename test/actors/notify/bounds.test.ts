@@ -1,4 +1,4 @@
-/** What people are told beyond the limits of the tables. Floods bypass the bus, to spare the cost of their signatures. */
+/** Notifications when the tables overflow. The floods of detections bypass the bus, to save the cost of signing them. */
 import { expect, test } from 'vitest';
 import { acknowledged, expected } from '#actors/notify/agents.ts';
 import { committed, detected } from '#actors/notify/committee.ts';

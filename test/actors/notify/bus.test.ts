@@ -1,4 +1,4 @@
-/** The core with the real log of the bus, its real disk and a receiver on loopback; only the clock is the test's. */
+/** The core with a real bus log, a real store and a receiver on loopback. Only the clock is faked. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
@@ -44,7 +44,7 @@ const commit = async (bus: Bus, source: string, key = ''): Promise<void> => {
   await bus.publish([{ ...record, topic: TOPICS.anomalies, value }, ...words]);
 };
 
-/** One life of the actor. `pass`: seconds go by, in which the bus answers. */
+/** Starts the actor. The returned `pass` advances its clock and delivers the bus's replies. */
 const live = async (bus: Bus, url: string, dataDir = folder.path) => {
   const settings = config.parse({ webhook: { url, secretFile } });
   const mailbox: Self[] = [];
@@ -87,7 +87,7 @@ const live = async (bus: Bus, url: string, dataDir = folder.path) => {
       driver.advance(1000);
     }
   };
-  /** A receiver has a message before the actor hears that it has. */
+  /** Waits for the actor to get the delivery's outcome, which happens after the receiver has the message. */
   const delivered = (): Promise<void> =>
     vi.waitFor(() => expect(outcomes + outcomesIn(mailbox)).toBe(1));
   return { pass, delivered, close: () => adapter.close?.() };

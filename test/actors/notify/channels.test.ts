@@ -95,7 +95,7 @@ test.for([
   ['closes the connection', hangUp, 'failed', 'the connection was cut (ECONNRESET)'],
 ] as const)('a receiver that %s', async ([, behave, outcome, detail]) => {
   const { url } = await httpReceiver(behave);
-  // Only one of them is to be waited for in vain.
+  // Only the silent receiver should time out.
   const timeoutMs = behave === silence ? 200 : 60_000;
   const attempt = await sendBy('webhook', { url, secretFile, timeoutMs });
   expect(attempt).toEqual({ outcome, detail });
@@ -195,7 +195,7 @@ test('a syslog message is one line of RFC 5424, whatever its text', () => {
 });
 
 test('a syslog message of any text is readable and within 2,048 bytes', () => {
-  // Halves of surrogate pairs included, and many of the signs that mean something there.
+  // The text includes lone surrogates, and many characters that are special in syslog.
   const sign = fc.oneof(
     fc.constantFrom(...'"\\]\r\n\0 '),
     fc.integer({ min: 0, max: 0x10ffff }).map((code) => String.fromCodePoint(code)),

@@ -1,4 +1,4 @@
-/** E-mail to a real SMTP server on loopback, which says what it was told. */
+/** E-mail to a real SMTP server on loopback, which records what it receives. */
 
 import { Resolver } from 'node:dns';
 import { once } from 'node:events';
@@ -119,7 +119,7 @@ test('a server that the hosts file names gets its mail while no name server answ
     onTestFinished(() => silent.mockRestore());
   }
   const { port } = await smtpServer();
-  // Nodemailer would remember the name as the other tests spell it.
+  // The spelling differs from that in other tests, to bypass Nodemailer's DNS cache.
   const attempt = await send(port, { host: 'LocalHost', timeoutMs: 10_000 });
   expect(attempt).toMatchObject({ outcome: 'delivered' });
 });

@@ -1,4 +1,4 @@
-/** What people are told in spite of lies, floods, restarts and clocks that are set. */
+/** Notifications despite false messages, floods, restarts and clock changes. */
 import { expect, test } from 'vitest';
 import { committed, detected } from '#actors/notify/committee.ts';
 import { raise } from '#actors/notify/matters.ts';
@@ -89,7 +89,7 @@ test('a validator that claims a detection for many heights has one word, and the
   expect(sent).toMatchObject([{ facts: { height: 7 } }]);
 });
 
-/** More incidents than are remembered, without the cost of their signatures. */
+/** Raises more incidents than the actor remembers. It does so directly, to save the cost of signing them. */
 const flood = (state: State): void => {
   const news = { kind: 'incident', severity: 3, text: 'a scan', facts: {}, sign: 'scan' } as const;
   for (let k = 0; k < 5010; k++) raise(state, `incident/${k}`, news, state.latestMs);

@@ -1,4 +1,4 @@
-/** The real disk and a real receiver: what waits outlives the actor. */
+/** Pending notifications survive a restart of the actor. The store and the receiver are real. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';

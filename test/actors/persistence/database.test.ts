@@ -10,7 +10,7 @@ const conflict = (code: string): pg.DatabaseError => {
 };
 
 type Script = {
-  /** Of each COMMIT in turn; undefined succeeds. */
+  /** The error of each COMMIT in turn, or undefined for one that succeeds. */
   readonly commits: (Error | undefined)[];
   readonly rollback?: Error;
 };

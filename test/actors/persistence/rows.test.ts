@@ -121,7 +121,7 @@ test('what SQL cannot hold is replaced in columns and kept in the signed bytes',
 });
 
 test('what a committed detection has in the place of an address stops no projection', () => {
-  // An index takes 2704 bytes at most, and `String` throws at such an object.
+  // A PostgreSQL index entry holds at most 2,704 bytes, and `String` throws on an object whose `toString` is not a function.
   const odd = { src_ip: 'x'.repeat(3000), dst_ip: JSON.parse('{"toString":0}') };
   chain.grow([anomalyTx(odd, { counter: 9 })]);
   expect(rowsOf(4, 'anomalies')).toMatchObject([{ src_ip: 'x'.repeat(256), dst_ip: '[object]' }]);

@@ -46,7 +46,7 @@ const worded = (effect: CeremonyEffect): string => {
   }
 };
 
-/** One replica and what it says, in words. */
+/** Creates one replica, whose effects are returned as text. */
 const replica = (
   key: SimulatedKey,
   kept: GenesisCertificate | null = null,

@@ -155,7 +155,7 @@ test('a first start that was killed while it made keys and genesis is taken up b
   expect(first.ok).toBe(true);
   rmSync(`${view.genesis.file}.sha256`);
   expect(await prepare(view)).toEqual(first);
-  // With a validator's folder there it is no first start, and a pin that is missing is somebody's fault.
+  // Once a validator's folder exists, this is not a first start, so a missing checksum file is an error.
   mkdirSync(join(dataDir, 'v1', 'replica'), { recursive: true });
   rmSync(`${view.genesis.file}.sha256`);
   expect(await prepare(view)).toMatchObject({

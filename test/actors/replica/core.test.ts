@@ -53,7 +53,7 @@ const decodedAnchor = (bytes: Uint8Array): AnchorProof => {
   return anchor.value;
 };
 
-/** The actor's core with what it said since the last look: names of asks and io, and the fact `genesis`. */
+/** Creates the actor's core. Its new effects are summarised as the names of asks and io commands, and the fact `genesis`. */
 const replica = () => {
   const core = createCore(crypto);
   const settings = { name: 'v1', key: 'v1.pem', listen: '/ip4/127.0.0.1/tcp/1', peers: {} };
@@ -253,7 +253,7 @@ test('the state of a crash report goes on as the one that crashed: the rules are
     core.step(one, message, fx, 2000);
     return fx.take();
   };
-  // Whether it leads is a question of the rules.
+  // Handling this message needs the consensus rules, which decide whether the replica leads.
   const pending = { kind: 'pending', count: 5, latestMs: 0 } as const;
   const before = said(state, pending);
   expect(before).not.toEqual([]);

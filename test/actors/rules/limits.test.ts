@@ -1,4 +1,4 @@
-/** What the rules do where a verdict or a count is full. */
+/** What the rules engine does when a verdict or a counter reaches its size limit. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
@@ -37,7 +37,7 @@ const engineOf = (flows: readonly object[], windows: readonly object[] = []) => 
   return { state, fx, lines };
 };
 
-/** The verdict on so many flows and windows, of which each breaks a rule. */
+/** Returns the verdict on a batch in which each flow and each window matches a rule. */
 const verdictOn = (flows: number, windows: number, about?: 'source') => {
   const aggregates = new Uint8Array(windows * WINDOW.size);
   const view = recordsOf(aggregates);

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Self } from '#actors/rules/core.ts';
 import { lookerAt } from '#actors/rules/io.ts';
 
-/** What the engine gets of a file that has another of these texts at each look; undefined: it is missing. */
+/** Returns what the engine receives if successive polls find these texts in the file. `undefined` means that the file is missing. */
 const loadedOf = async (...texts: readonly (string | undefined)[]): Promise<readonly string[]> => {
   const folder = mkdtempSync(join(tmpdir(), 'rules-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -19,7 +19,7 @@ const loadedOf = async (...texts: readonly (string | undefined)[]): Promise<read
     if (text === undefined) rmSync(file, { force: true });
     else {
       writeFileSync(file, text);
-      // Some tools of deployment give every file the same time.
+      // Some deployment tools give every file the same modification time.
       utimesSync(file, 1, 1);
     }
     await look();

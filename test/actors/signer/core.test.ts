@@ -32,7 +32,7 @@ test('a detection becomes its anomaly and then its evidence, both of which a val
   one.tell(messageOf(detection(1), 7));
   one.run(START_MS + 100);
   expect(one.bus.map(({ topic }) => topic)).toEqual([TOPICS.anomalies, TOPICS.evidence]);
-  // At one moment, so that one block has room for both.
+  // Both are published at the same moment, so that they can get into the same block.
   expect(one.bus[1]!.atMs).toBe(one.bus[0]!.atMs);
   for (const { topic, value, atMs, key } of one.bus) {
     expect(key).toBe('10.0.0.1');
@@ -71,7 +71,7 @@ test('no second sees more than the limit, and everything arrives', () => {
   }
 });
 
-/** Tells one detection at each of these moments, and says when their anomalies went out; both in ms since the start. */
+/** Sends a detection at each of these times, and returns when their anomalies were published. All times are ms since the start. */
 const releasedMs = (settings: object, momentsMs: readonly number[]): number[] => {
   const one = world({ file: storeFile(), settings });
   for (const [n, at] of momentsMs.entries()) {

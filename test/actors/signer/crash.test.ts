@@ -18,7 +18,7 @@ const answered = (told: World['told']): Set<number> =>
       .map((message) => message!.seq),
   );
 
-/** Lives until `stepsMax` effects are done; the ensemble tells again whatever has no answer. */
+/** Runs the signer until it crashes after `stepsMax` effects. Unconfirmed detections are sent again, as the ensemble does. */
 const live = (
   file: string,
   bus: Published[],

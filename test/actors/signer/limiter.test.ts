@@ -5,7 +5,7 @@ import { exhaust, limiter, take } from '#actors/signer/limiter.ts';
 const SECOND_MS = 1_000;
 const seed = 20_260_731;
 
-/** Asks after each gap, waits as told; returns the times of the releases, Unix ms. */
+/** Asks the limiter after each gap and waits as long as it demands. Returns the release times in Unix ms. */
 const releases = (perSecondMax: number, gapsMs: readonly number[]): number[] => {
   const state = limiter(perSecondMax);
   let atMs = 1_000_000;

@@ -6,7 +6,7 @@ import type { Recorded } from '#runtime/recorder.ts';
 import { alarm, host, told } from '../ensemble/core-host.ts';
 import { world } from './world.ts';
 
-/** More than the detections after which a recording waits for the signer. */
+/** This exceeds the number of pending detections at which the reading of a recording pauses for the signer. */
 const SCANS = 34;
 const EVERY_MS = 1000;
 

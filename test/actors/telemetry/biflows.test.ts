@@ -36,7 +36,7 @@ const flowsBy = (fields: readonly Field[], rows: readonly (readonly Value[])[]) 
 const forward = (id: number): Field => [id, 2];
 const reverse = (id: number): Field => [id, 2, REVERSE];
 
-/** As softflowd exports it. In `row`, each direction has its packets, its bytes, and the element `third`. */
+/** Reads a biflow record in softflowd's layout. In `row`, each direction has its packets, its bytes, and the element `third`. */
 const flowsOf = (third: number, row: readonly Value[]) => {
   const [packets, bytes, last] = row.slice(-3) as [Value, Value, Value];
   const fields = [...ENDS, ...[2, 1, third].map(forward), ...[1, 2, 5, third].map(reverse)];

@@ -1,4 +1,4 @@
-/** Who answers to names that somebody asks the whole network for (LLMNR, NetBIOS). */
+/** Responses to multicast and broadcast name queries (LLMNR, NetBIOS). */
 import { expect, test } from 'vitest';
 import { putClaim } from '#actors/telemetry/capture/claimed-name.ts';
 import { PACKET } from '#proto/flow-batch.ts';

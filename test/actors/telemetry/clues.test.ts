@@ -7,7 +7,7 @@ import { PACKET, recordsOf, UNSEEN_REDIRECT } from '#proto/flow-batch.ts';
 
 const SEED = 20_261_221;
 
-/** The names of the clues that a payload has; `kept`: bytes that the capture has of it. */
+/** Returns the names of the clues in a payload of which `kept` bytes were captured. */
 const cluesOf = (payload: Uint8Array, kept = payload.length): readonly string[] => {
   const record = recordsOf(new Uint8Array(PACKET.size));
   const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
@@ -28,11 +28,11 @@ test.each([
   ['POST /v1/events HTTP/1.1\r\nHost: 192.0.2.7:8080\r\n', ['sends', 'numbered', 'asks']],
   ['GET /pictures/cat.png HTTP/1.1\r\nHost: shop.example\r\n', ['harmless', 'asks', 'looks']],
   ['GET /setup.exe HTTP/1.1\r\nHost: shop.example\r\n', ['asks', 'fetches', 'looks']],
-  // Hashes, versions and names in several words are no random text.
+  // Hashes, versions and camel-case names do not count as random text.
   ['POST /7f3a9c0e1b2d/1.2.3/registerDevice2 HTTP/1.1\r\n', ['sends', 'asks']],
-  // A page that is open talks with its server like this.
+  // An open WordPress page sends such requests in the background.
   ['POST /wp-admin/admin-ajax.php HTTP/1.1\r\n', ['sends', 'asks']],
-  // What is made up in a query may be a session.
+  // Random text in a query string may be a session id.
   ['POST /api?session=a8k2m4x9 HTTP/1.1\r\n', ['sends', 'asks']],
 ])('a web request tells what it is: %s', (text, clues) => {
   expect(said(text)).toEqual(clues);
@@ -165,17 +165,17 @@ test('a TLS client says whom it wants to talk with, or does not', () => {
   const nameless = hello('0a 000a 0006 0004 001d 0017');
   expect(sent(nameless)).toEqual(['hello', 'nameless']);
   expect(sent(named)).toEqual(['hello']);
-  // What the capture left out may have the name.
+  // The server name may be in the part that the capture cut off.
   const whole = Uint8Array.from(Buffer.from(nameless.replaceAll(' ', ''), 'hex'));
   expect(cluesOf(whole, 40)).toEqual(['hello']);
 });
 
 const SMB = `00000080 fe534d42 4000 0000 00000000`;
-/** A message of SMB 2 with this command, and what stands behind its header. */
+/** An SMB 2 message with this command and body. */
 const share = (command: string, body: string): string =>
   `${SMB} ${command} 0100 ${'00'.repeat(48)} ${body}`;
 const wide = (text: string): string => Buffer.from(text, 'utf16le').toString('hex');
-/** A call of the services of another host: one is added (12), or opened (16). */
+/** An RPC call to the Windows service manager. Operation 12 creates a service, and 16 opens one. */
 const call = (operation: string): string =>
   `05000003 10000000 1c014c00 07000000 94000000 0000 ${operation} 0000`;
 
@@ -224,7 +224,7 @@ test('a letter that tells of a machine, its user and its system is known, one ab
 test('a short folder with a long question says nothing of what is wanted', () => {
   expect(said(`GET /n8ba/?a=${'x1'.repeat(30)} HTTP/1.1\r\n`)).toContain('opaque');
   expect(said('GET /news/?page=2 HTTP/1.1\r\n')).not.toContain('opaque');
-  // Advertisers tell each other whom they know.
+  // Ad networks use such URLs for cookie syncing.
   expect(said(`GET /sync/?a=${'x1'.repeat(30)} HTTP/1.1\r\n`)).not.toContain('opaque');
   expect(said(`GET /news/today?a=${'x1'.repeat(30)} HTTP/1.1\r\n`)).not.toContain('opaque');
 });
@@ -249,7 +249,7 @@ test.each([
 test('a bot tells first what it has taken', () => {
   expect(said('ping|A1|PC-7|anna|Microsoft Windows 10 Pro|64-bit|')).toEqual(['tells']);
   expect(said('anna|Windows 10 is slow')).toEqual([]);
-  // Behind its length, in lines.
+  // The same report can come as lines after a length prefix.
   expect(said('\x30\0\0\0pcname=PC-7\r\nos=10.0 x64\r\nrights=admin\r\n')).toEqual(['tells']);
   expect(said('\x30\0\0\0pcname=PC-7\r\nos=10.0 x64\r\nversion=2\r\n')).toEqual([]);
 });

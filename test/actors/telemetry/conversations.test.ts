@@ -41,7 +41,7 @@ const flow = (
 const request = (port: number, changes?: Changes) => flow(CLIENT, SERVER, [port, 443], changes);
 const answer = (port: number, changes?: Changes) => flow(SERVER, CLIENT, [443, port], changes);
 
-/** What leaves until then. */
+/** Takes the flows that are due by `untilS`. */
 const taken = (waiting: Conversations, untilS: number, countMax: number): FlowRecord[] => {
   const records: FlowRecord[] = [];
   const see = (record: FlowRecord): void => void records.push(structuredClone(record));
@@ -79,7 +79,7 @@ test.each(['aabb', 'abab', 'abba', 'baab'])(
       waiting.put(one === 'a' ? request(4_000) : answered, exporter),
     );
     expect(fates.toSorted()).toEqual(['repeated', 'repeated', 'taken', 'taken']);
-    // The same again from the same port is another connection.
+    // The same exchange from the same port at a later time is a new connection.
     for (const again of [request, answer]) waiting.put(again(4_000, { ago: -2 }), exporter);
     const flows = taken(waiting, NOW_S + 60, 10);
     expect(flows.map(({ backward }) => backward?.packets)).toEqual([9, 6]);
@@ -278,7 +278,7 @@ describe('several routers', () => {
 
 describe('an exporter without flags', () => {
   const { syn, ack, psh, rst } = TCP_FLAG;
-  /** The sizes of packets of IPv4, as Linux sends them. */
+  /** Builds one direction of a flow from the sizes of its IPv4 packets, as Linux sends them. */
   const way = (sizes: readonly number[], flags?: number) => ({
     forward: { packets: sizes.length, bytes: sizes.reduce((sum, one) => sum + one), flags },
   });

@@ -1,4 +1,4 @@
-/** Who logs in over UDP, and is refused: telephones (SIP), tickets of Kerberos and the boards of servers. */
+/** Failed logins over UDP: SIP, Kerberos and IPMI. */
 import { expect, test } from 'vitest';
 import { datagramLoginAt } from '#actors/telemetry/capture/datagram-login.ts';
 import { speechAt } from '#actors/telemetry/capture/speech.ts';
@@ -64,7 +64,7 @@ test('the board of a server says that a name or a password is wrong', () => {
   expect(loginOf(board(0x13, 0x0d))).toBe(1);
   expect(loginOf(board(0x15, 0x0f))).toBe(1);
   expect(loginOf(board(0x15, 0))).toBe(0);
-  // Too many sessions are nobody's fault, and a question after the login is none.
+  // Neither a refusal for too many sessions nor a message after the login counts as a failed login.
   expect(loginOf(board(0x13, 0x01))).toBe(0);
   expect(loginOf(board(0x00, 0x0f))).toBe(0);
 });

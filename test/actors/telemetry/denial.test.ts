@@ -1,4 +1,4 @@
-/** Answers that tell in words why somebody does not get in, whatever stands around them. */
+/** Responses whose text says that a login was denied, whatever surrounds that text. */
 import { expect, test } from 'vitest';
 import { isDenial } from '#actors/telemetry/capture/denial.ts';
 

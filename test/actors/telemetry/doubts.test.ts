@@ -1,4 +1,4 @@
-/** What the words of a packet show that is ordinary alone (proto/doubts.ts). */
+/** Weak signs in a packet's payload, each of which is harmless alone (proto/doubts.ts). */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { putClues } from '#actors/telemetry/capture/clues.ts';
@@ -103,7 +103,7 @@ const element = (tag: number, ...parts: readonly string[]): string => {
 const long = (value: number): string =>
   String.fromCharCode(value >> 16, (value >> 8) & 0xff, value & 0xff);
 
-/** The hello of a server, and a certificate of one name by another. */
+/** A ServerHello, followed by a certificate that `issuer` has issued to `owner`. */
 const certified = (issuer: string, owner: string): string => {
   const parts = [element(0xa0, '\x02\x01\x02'), element(2, '\x07'), element(0x30, 'kind')];
   const signed = [...parts, element(0x30, issuer), element(0x30, 'time'), element(0x30, owner)];
@@ -117,7 +117,7 @@ const certified = (issuer: string, owner: string): string => {
 test('a certificate vouches for itself where its issuer is its owner', () => {
   expect(said(certified('a server', 'a server'))).toEqual(['selfMade']);
   expect(said(certified('somebody', 'a server'))).toEqual([]);
-  // Nobody has given it a name of its own.
+  // This is the default certificate name of the Quasar remote-access tool.
   expect(said(certified('Quasar Server CA', 'Quasar Server CA'))).toEqual([
     'selfMade',
     'stockName',
@@ -139,7 +139,7 @@ test('a datagram is in a known protocol, or in a language of its own', () => {
   expect(datagram(`\x00\x01\x00\x00\x21\x12\xa4\x42${CODED}`)).toEqual([]);
 });
 
-/** An answer for a.example: another name first, then two addresses. */
+/** A DNS response for a.example with a CNAME record and two A records. */
 const ANSWER =
   '\0\x01\x81\x80\0\x01\0\x03\0\0\0\0\x01a\x07example\0\0\x01\0\x01' +
   '\xc0\x0c\0\x05\0\x01\0\0\0\x05\0\x04\x01b\xc0\x0e' +

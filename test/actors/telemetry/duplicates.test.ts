@@ -1,4 +1,4 @@
-/** A sensor that hears packets more than once counts each once, and a flood of one packet in full. */
+/** Packets that the capture duplicates count once, but a flood of identical packets counts in full. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
@@ -12,7 +12,7 @@ const V6 = { from: address('2001:db8::1'), to: address('2001:db8::2') };
 const SEGMENT = { ...V4, protocol: TCP, fromPort: 40_000, toPort: 80, flags: 0x18, payload: 60 };
 const DATAGRAM = { ...V4, protocol: UDP, fromPort: 40_000, toPort: 5_004, payload: 172 };
 
-/** The times of the packets that count, from T0 on. */
+/** Returns the times, relative to T0, of the packets that are not discarded as duplicates. */
 const counted = (packets: readonly LabPacket[]): number[] => {
   const reader = captureReader(0, packets.length + 1);
   reader.push(captureOf(packets));
@@ -21,7 +21,7 @@ const counted = (packets: readonly LabPacket[]): number[] => {
   return Array.from({ length: count }, (_, row) => PACKET.get.timeUs(recordsOf(bytes), row) - T0);
 };
 
-/** The second before T0 shows that the sensor makes copies. */
+/** These duplicates in the second before T0 let the sensor learn that its capture repeats packets. */
 const SHOWN = Array.from({ length: 40 }, (_, i) => {
   return { ...SEGMENT, timeUs: T0 - 1e6 + i, sequence: i >> 1 };
 });

@@ -66,7 +66,7 @@ test.each(ALL.map((one) => [one.name, one] as const))(
 );
 
 test.skipIf(!hasTshark)('tshark finds the same datagrams in all of them (needs tshark)', () => {
-  // Of the port that Linux uses for VXLAN tshark has to be told.
+  // By default, tshark does not decode VXLAN on the port that Linux uses.
   const known = ALL.filter(({ name }) => name !== 'VXLAN on the port of Linux');
   const links = [...new Set(known.map(({ link }) => link))];
   const bytes = Uint8Array.from([
@@ -169,7 +169,7 @@ test('no damage to any of them makes the reader throw, and every packet is accou
 });
 
 test('headers that name each other as what follows are not opened without end', () => {
-  // As PPI (192) it names PKTAP, as PKTAP (258) it names PPI, and both say that they have no length.
+  // Read as PPI (192), this header announces PKTAP. Read as PKTAP (258), it announces PPI. Its length is 0 either way.
   const frame = [0, 0, 0, 0, 2, 1, 0, 0, 192, 0, 0, 0];
   for (const link of [192, 258]) expect(read(frames(link, frame)).counts.notIp).toBe(1);
 });

@@ -1,4 +1,7 @@
-/** Heads of NetFlow v9 and IPFIX have whole seconds. That must not move the flows of two packets against each other. */
+/**
+ * NetFlow v9 and IPFIX headers give the time in whole seconds. The rounding must not shift flows of different packets against each
+ * other.
+ */
 import { expect, test } from 'vitest';
 import { together } from '#actors/telemetry/exporters/joining.ts';
 import {
@@ -23,7 +26,7 @@ const ENDS: readonly Field[] = [
 const QUESTION = ['198.51.100.7', '192.0.2.53', 50_001, 53, 17, 1, 60] as const;
 const ANSWER = ['192.0.2.53', '198.51.100.7', 53, 50_001, 17, 1, 200] as const;
 
-/** Of an exporter that started at `startS` by its own clock; both times are its uptimes, ms. */
+/** Builds a packet of an exporter that booted at `startS` by its own clock. The other two times are uptimes in ms. */
 type Packet = (
   flow: readonly (string | number)[],
   startS: number,

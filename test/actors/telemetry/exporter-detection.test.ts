@@ -4,7 +4,7 @@ import { detectedBy, type Passing } from '#test/kit/traffic/exporting-router.ts'
 const SERVER = '192.0.2.80';
 const client = (k: number): string => `198.51.100.${1 + (k % 200)}`;
 
-/** Connections to a web server from many clients, so many a second: request and answer, properly closed. */
+/** Many clients make `perSecond` web connections a second in all, each with a request, a response and a clean close. */
 const web = (perSecond: number, seconds: number): readonly Passing[] =>
   Array.from({ length: perSecond * seconds }, (_, k) => ({
     at: k / perSecond,
@@ -26,7 +26,7 @@ const scan: readonly Passing[] = Array.from({ length: 200 }, (_, k) => ({
   back: { packets: 1, bytes: 40, flags: 0x14 },
 }));
 
-/** Datagrams that nobody answers, from everywhere. */
+/** Unanswered datagrams from many sources. */
 const flood: readonly Passing[] = Array.from({ length: 6_000 }, (_, k) => ({
   at: 5 + k / 1_500,
   from: `203.0.${k % 113}.${k % 251}`,
@@ -95,7 +95,7 @@ test('five thousand of them a second, each from another address, are one', async
 });
 
 test('a sample of a busy web server is no attack', async () => {
-  // One packet of a hundred: of most connections none, of the others one, whichever it was.
+  // Sampling one packet in a hundred misses most connections, and catches one arbitrary packet of the others.
   const sampled = web(2_000, 12)
     .filter((_, k) => k % 10 === 0)
     .map((one, k) => {
@@ -106,7 +106,7 @@ test('a sample of a busy web server is no attack', async () => {
   expect(await typesOf(sampled, 'one', 100)).toEqual(new Set());
 });
 
-/** So many packets a second that a sample has met, each of another conversation. */
+/** Returns `perSecond` sampled packets a second, each from a different connection. */
 const met = (perSecond: number, like: (k: number) => Partial<Passing>): readonly Passing[] =>
   Array.from({ length: 4 * perSecond }, (_, k) => ({
     ...{ at: 2 + k / perSecond, from: `45.${k % 113}.${k % 251}.9`, to: SERVER },

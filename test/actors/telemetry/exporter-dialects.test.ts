@@ -1,4 +1,4 @@
-/** Packets and templates as the devices of several makers send them, within the RFCs and beside them. */
+/** Packets and templates as various vendors' devices send them, including deviations from the RFCs. */
 import { expect, test } from 'vitest';
 import {
   data,
@@ -42,7 +42,7 @@ const dataOf = (id: number, cells: readonly Cell[]): Uint8Array =>
     cells.map(([, , value]) => value),
   );
 
-/** One record behind its template. */
+/** Builds a NetFlow v9 packet with a template and one record. */
 const version9 = (cells: readonly Cell[]): Uint8Array =>
   packet9(HEAD, set(0, template(256, fieldsOf(cells))), dataOf(256, cells));
 

@@ -1,4 +1,4 @@
-/** Records of exporters are not left out in silence, nor for a time that has only gone round. */
+/** An exporter's records are never discarded silently, nor because a time counter has wrapped around. */
 import { expect, test } from 'vitest';
 import {
   data,

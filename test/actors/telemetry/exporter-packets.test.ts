@@ -22,7 +22,7 @@ import { ethernet, ip4, tcp } from '#test/kit/traffic/packets.ts';
 
 const SEED = 20_261_220;
 
-/** The example of RFC 3954, 7: addresses, next hop, packets and bytes; and what we need beside them. */
+/** The fields of the example in RFC 3954: addresses, next hop, packets and bytes. FIELDS adds those that the reader needs. */
 const EXAMPLE: readonly Field[] = [
   [8, 4],
   [12, 4],
@@ -114,7 +114,7 @@ test('records that come before their template are read when it comes', () => {
   read(packet9({ ...HEAD, sequence: 7 }, data(256, FIELDS, FLOW)));
   expect(flows).toEqual([]);
   read(packet9({ ...HEAD, sequence: 8, uptimeMs: 130_000 }, set(0, template(256, FIELDS))));
-  // By the clock of the packet that brought them.
+  // The records' times are based on the header of their own packet, not on that of the template's.
   expect(flows[0]?.firstUs).toBe((SECONDS - 10) * 1e6);
   expect(counters).toEqual({ exporter_packets: 2 });
 });
@@ -140,7 +140,7 @@ test('who announces templates and domains without end is remembered in bounds', 
   };
   for (let id = 256; id < 856; id++) announce(1, id);
   expect([256, 500, 855].map((id) => isKnown(1, id))).toEqual([false, false, true]);
-  // Who was heard last stays.
+  // The most recently seen domains are kept.
   for (let domain = 2; domain < 600; domain++) announce(domain, 256);
   expect([1, 2, 599].map((domain) => isKnown(domain, 256))).toEqual([false, false, true]);
 });
@@ -175,7 +175,7 @@ test('sampling that an exporter tells by an option holds for its records', () =>
       data(257, FIELDS, FLOW),
     ),
   );
-  // Of sampler 4 nothing is known; who names none has the only one.
+  // The rate of sampler 4 is unknown. A record without a sampler id gets the rate of the only known sampler.
   expect(flows.map(({ sampling }) => sampling)).toEqual([50, 1, 50]);
 });
 
@@ -277,7 +277,7 @@ test('lost packets and records are counted by their sequence numbers, round thei
   }
   read(packet9({ ...HEAD, sequence: 4 }, templates), undefined, SECONDS + 1);
   expect(counters.exporter_packets_lost).toBe(2);
-  // Version 5 numbers records: two came, and the next one should have been 12.
+  // NetFlow v5 sequence numbers count records. After two records at 10, the next packet should have 12, so five are lost.
   read(packet5({ ...HEAD, sequence: 10 }, [FLOW5, FLOW5]));
   read(packet5({ ...HEAD, sequence: 17 }, [FLOW5]));
   read(packet5({ ...HEAD, sequence: 18 }, [FLOW5]), undefined, SECONDS + 1);
@@ -293,7 +293,7 @@ test('numbers that include the records of their own packet are no loss, and a ga
     [8, 3],
     [15, 7],
     [17, 2],
-    // One of its records is not counted.
+    // The exporter leaves one of this packet's records out of its sequence number.
     [22, 6],
   ] as const)
     send(sequence, count);

@@ -1,4 +1,4 @@
-/** The source as a whole: packets over sockets of the loopback interface become rows. */
+/** The exporter source end to end: packets sent over loopback become flow rows. */
 import { createSocket } from 'node:dgram';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -119,7 +119,7 @@ test('packets that the kernel had no room for are counted, and the log says so',
   const port = Number(/"port":(\d+)/.exec(reader.log.join())?.[1]);
   const socket = createSocket('udp4');
   await new Promise<void>((resolve) => socket.connect(port, '127.0.0.1', resolve));
-  // Without a turn of the event loop in between nobody takes them, and the kernel keeps a few megabytes.
+  // Nothing reads the socket during this synchronous loop, and the kernel buffers only a few megabytes.
   const sent = 16_000;
   const packet = Buffer.alloc(1_400);
   for (let k = 0; k < sent; k += 1) socket.send(packet);

@@ -1,4 +1,4 @@
-/** Signs of bots that hold in either direction and at any port: their names in a chat, their work, and who stands in for their master. */
+/** Signs of bots that apply in either direction and on any port: IRC nicknames, mining, and sinkholes of their C2 servers. */
 import { expect, test } from 'vitest';
 import { putClues } from '#actors/telemetry/capture/clues.ts';
 import { speechAt } from '#actors/telemetry/capture/speech.ts';

@@ -22,7 +22,7 @@ test('while others come, more are taken than read, up to the bound', async () =>
       came += 1;
       inbox.put(came, 10, 0);
     }
-    // What waits takes at most 1,000 bytes.
+    // The queue holds at most 1,000 bytes, which is 100 of these packets.
     expect(came - read.length).toBeLessThanOrEqual(100);
     if (round < 3) expect(read.length).toBeLessThan(came / 2);
     await turn();

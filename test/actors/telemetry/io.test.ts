@@ -87,7 +87,7 @@ const readAll = async ({ adapter, messages }: Opened): Promise<Self[]> => {
 const counts = (messages: readonly Self[]): number[] =>
   messages.flatMap((message) => (message.kind === 'read' ? [message.batch.count] : []));
 
-/** With which epoch a source has begun. */
+/** Returns the epoch in which the source began. */
 const epochOf = (messages: readonly Self[]): number => {
   const [began] = messages;
   if (began?.kind !== 'began') throw new Error('the source has not begun');

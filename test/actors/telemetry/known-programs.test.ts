@@ -1,4 +1,4 @@
-/** How programs for remote control part their messages, and how bots introduce themselves, in the clear and in requests. */
+/** The message framing of remote-access tools, and the check-ins of bots, in raw payloads and in HTTP requests. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { putClues } from '#actors/telemetry/capture/clues.ts';
@@ -120,7 +120,7 @@ test('a program that draws on the screen of another machine shows the key of its
   const cookie = `MIT-MAGIC-COOKIE-1\0\0${'\x8a\xf1\x03\x90'.repeat(4)}`;
   expect(told(`l\0\x0b\0\0\0\x12\0\x10\0\0\0${cookie}`).doubts).toBe(DOUBT.stated);
   expect(told(`B\0\0\x0b\0\0\0\x12\0\x10\0\0${cookie}`).doubts).toBe(DOUBT.stated);
-  // Whoever has opened his screen to anybody gets the shells of hosts that he has taken over there.
+  // Without a cookie this may be a reverse xterm: an attacker opens an X server to all, to get shells from compromised hosts.
   expect(told('l\0\x0b\0\0\0\0\0\0\0\0\0').doubts).toBe(0);
   expect(told(`l\0\x0c\0\0\0\x12\0\x10\0\0\0${cookie}`).doubts).toBe(0);
 });

@@ -1,4 +1,4 @@
-/** Exporters that tell their flows later than the settings wait for them. */
+/** Exporters that send their flows later than the configured wait allows for. */
 import { describe, expect, test } from 'vitest';
 import { observeFlow } from '#actors/features/windows/observe-flow.ts';
 import { WINDOW_DEFAULTS } from '#actors/features/windows/settings.ts';
@@ -18,7 +18,7 @@ import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 const NOW_S = 1_700_000_000;
 const ENDS = ['198.51.100.7', '192.0.2.80'].map((text) => [...parseIp(text)!]);
 
-/** A datagram to a name server, or its answer, so many seconds ago. */
+/** The flow of a DNS query, or of its response, from `ago` seconds ago. */
 const datagram = (ago: number, isAnswer = false): FlowRecord => ({
   addresses: Uint8Array.from((isAnswer ? ENDS.toReversed() : ENDS).flat()),
   ...{ sourcePort: isAnswer ? 53 : 4_000, destinationPort: isAnswer ? 4_000 : 53 },
@@ -27,7 +27,7 @@ const datagram = (ago: number, isAnswer = false): FlowRecord => ({
   forward: { packets: 1, bytes: 80, flags: 0 },
 });
 
-/** What becomes of flows that are told so many seconds from now, and when which leave. */
+/** Feeds in each flow `inS` seconds from now. Returns the outcome of each, and when the flows are released. */
 const told = (...flows: readonly (readonly [inS: number, record: FlowRecord])[]) => {
   const waiting = conversations(20, 100);
   const exporter = { name: 'router', sight: { both: 0, one: 0 } };
@@ -74,7 +74,7 @@ test("when this machine's clock is set back by an hour, the flows before and aft
 });
 
 describe('how long flows wait', () => {
-  /** After so many seconds, in each of which flows of these ages were told. */
+  /** Returns the learned wait after these periods. In each second of a period, flows of the given ages arrive. */
   const waitAfter = (
     ...spells: readonly (readonly [seconds: number, ages: readonly number[]])[]
   ) => {

@@ -5,7 +5,7 @@ import { PACKET } from '#proto/flow-batch.ts';
 import { type Intrusion, intrusionCode } from '#proto/intrusions.ts';
 import { isKnownLogin, UNSEEN_LOGIN } from '#proto/web-logins.ts';
 
-/** The record of a segment with this text, as far as it is about a login. */
+/** Returns the packet record for a segment with this text, with the fields that concern logins filled in. */
 const recordOf = (text: string, intrusion?: Intrusion): DataView => {
   const bytes = Uint8Array.from(Buffer.from(text, 'latin1'));
   const view = new DataView(bytes.buffer);

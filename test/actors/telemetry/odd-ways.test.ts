@@ -1,4 +1,4 @@
-/** What programs show of themselves on their way to a stranger: no browser, coded addresses, letters to themselves. */
+/** Suspicious signs in outbound traffic: clients that are not browsers, encoded data in URLs, and mail addressed to its sender. */
 import { expect, test } from 'vitest';
 import { putClues } from '#actors/telemetry/capture/clues.ts';
 import { putQuestion } from '#actors/telemetry/capture/question.ts';
@@ -14,7 +14,7 @@ const viewOf = (text: string): DataView => {
 const names = (bits: number, of: Readonly<Record<string, number>>): readonly string[] =>
   Object.entries(of).flatMap(([name, bit]) => ((bits & bit) === 0 ? [] : [name]));
 
-/** Doubts and clues of a payload, by their names; `kept`: bytes that the capture has of it. */
+/** Returns the names of the doubts and clues in a payload of which `kept` bytes were captured. */
 const toldBy = (
   text: string,
   kept = text.length,
@@ -29,7 +29,7 @@ const toldBy = (
 };
 
 const word = (value: number): string => String.fromCharCode(value >> 8, value & 0xff);
-/** A TLS client that offers these keys, and the protocols of the web. */
+/** A ClientHello that offers the cipher suites `keys`, and HTTP/2 by ALPN. */
 const hello = (...keys: readonly number[]): string => {
   const protocols = `${word(16)}${word(5)}${word(3)}\x02h2`;
   const offered = `${word(2 * keys.length)}${keys.map(word).join('')}\x01\0`;
@@ -47,7 +47,7 @@ test.each([
 ])('a TLS client is a browser or a tool by the keys that it offers: %s', (_, keys, doubts) => {
   const text = hello(...keys);
   expect(toldBy(text).doubts).toEqual(doubts);
-  // Captures that are cut short have the keys, and not who is wanted.
+  // A truncated ClientHello still has its cipher suites, but may lack the server name.
   expect(toldBy(text, text.length - 4).doubts).toEqual([...doubts, 'halfHello']);
 });
 
@@ -62,7 +62,7 @@ test('an address tells more than it asks for where hundreds of coded letters are
   expect(
     toldBy(get(`/search?q=${'two words '.repeat(30).replaceAll(' ', '+&')}`, BROWSER)).doubts,
   ).toEqual([]);
-  // Of the longest ones a packet has no more than the address.
+  // A very long URL fills the whole packet, so no headers are visible.
   expect(toldBy(get(`/p.gif?d=${CODED.repeat(6)}`, '').slice(0, 1_400)).doubts).toEqual([
     'tellsByAsking',
   ]);
@@ -119,7 +119,7 @@ test('five letters and packed words are the language of a remote control', () =>
     `${name}\x40\0\0\0\x99\0\0\0${begins}${'z'.repeat(40)}`;
   expect(toldBy(packed('Gh0st', '\x78\x9c')).doubts).toEqual(['stockName']);
   expect(toldBy(packed('Gh0st', '\x77\x9c')).doubts).toEqual([]);
-  // Streams of pictures have any two bytes at some time.
+  // Any two bytes, including this zlib header, occur in a video stream by chance.
   expect(
     toldBy(`${'\x91\x42\x07\xaa\x13'.repeat(3).slice(0, 13)}\x78\x9c${'z'.repeat(40)}`).doubts,
   ).toEqual([]);

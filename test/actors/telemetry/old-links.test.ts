@@ -1,4 +1,4 @@
-/** Web requests whose misses say nothing of the one who asked, and those of somebody who looks for weak spots. */
+/** Tells requests for missing pages that are harmless, such as outdated links, from those of a vulnerability scanner. */
 import { expect, test } from 'vitest';
 import { mayBeGone } from '#actors/telemetry/capture/old-links.ts';
 

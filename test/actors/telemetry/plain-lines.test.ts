@@ -7,7 +7,7 @@ import { FEATURE_NAMES } from '#proto/flow-batch.ts';
 const SEED = 20_261_221;
 const HEADER = `src_ip,dst_ip,timestamp,label,${FEATURE_NAMES.join(',')}`;
 
-/** What a table of these rows holds, and why rows were left out; it comes in chunks of so many bytes. */
+/** Reads these rows as a table, in chunks of `chunkBytes`. Returns its contents and the reasons why rows were skipped. */
 const read = (rows: readonly string[], end = '\n', chunkBytes = Number.MAX_SAFE_INTEGER) => {
   const labels: LabelTable = [];
   const why: string[] = [];
@@ -26,7 +26,7 @@ const read = (rows: readonly string[], end = '\n', chunkBytes = Number.MAX_SAFE_
 };
 
 const digits = fc.stringMatching(/^\d{1,11}$/);
-/** As programs write numbers, and as they should not. */
+/** Generates well-formed and malformed numbers. */
 const number = fc.oneof(
   { weight: 100, arbitrary: fc.nat().map(String) },
   { weight: 100, arbitrary: fc.tuple(fc.nat(), fc.nat()).map(([a, b]) => String(a / (b + 1))) },
@@ -64,7 +64,7 @@ test('a table says the same however it is cut into chunks, and whatever ends its
   const odd = fc.constantFrom('', ',,,', HEADER, 'no row', `${'9'.repeat(9_000)},1`);
   const line = fc.oneof({ weight: 9, arbitrary: good }, { weight: 1, arbitrary: odd });
   const rows = fc.array(line, { minLength: 1, maxLength: 20 });
-  // So many are looked at before it is known how to read the others.
+  // The reader inspects the first 100 rows to decide how to read the rest.
   const known = `192.0.2.7,198.51.100.1,2017-07-05 11:42:48.25,BENIGN,1,2,6,2500000,5,4${',0.25'.repeat(73)}`;
   const first = Array.from({ length: 100 }, () => known);
   const end = fc.constantFrom('\n', '\r\n', '\r');
@@ -73,7 +73,7 @@ test('a table says the same however it is cut into chunks, and whatever ends its
       const lines = [...first, ...others];
       expect(read(lines, ended, chunkBytes)).toEqual(read(lines, ended));
     }),
-    // To look for a smaller table would take minutes.
+    // Shrinking a counterexample would take minutes.
     { seed: SEED, numRuns: 40, endOnFailure: true },
   );
 });

@@ -22,7 +22,7 @@ const first = nextPosition(undefined, SOURCE, FILES, RUN_1);
 const second = afterFile(first, FILES);
 const finished = afterFile(afterFile(second, FILES), FILES);
 
-/** The time of the first run, s. */
+/** The time of the first run, in Unix seconds. */
 const EPOCH = 1_700_000_000;
 
 test('a source begins with its first file, and with an epoch that follows those of a lost data folder', () => {

@@ -30,7 +30,7 @@ test.each([
   ['x.ab.com', 'ab.com', 2],
   ['x._tcp.long-domain-name.net', 'long-domain-', 7],
   ['a.xn--fiqs8s', 'a.xn--fiqs8s', 0],
-  // Nobody registers below a name with digits: a program talks with its own server.
+  // A top-level label with digits is not a registrable domain, so the program must be talking to its own server.
   ['dnscat.9af3017c55', '', 18],
 ])('of %s the registered domain and the length below it are kept', (name, domain, bytes) => {
   const record = read(dnsMessage(name));

@@ -1,4 +1,4 @@
-/** What people hand over as captures: cut into pieces by rotation, packed, or through a pipe. */
+/** Captures as users supply them: split by rotation, compressed, or piped. */
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -38,7 +38,7 @@ const PACKETS: readonly Captured[] = Array.from({ length: 40 }, (_, k) => k)
   )
   .sort((a, b) => a.timeUs - b.timeUs);
 
-/** The flows of a source as features would have them, and what was said. */
+/** Returns the flows that the features actor would get from a source, and the source's log. */
 const flowsIn = async (source: string) => {
   const reader = await telemetryReader(folder(), { kind: 'pcap', path: source });
   const meter = createMeter(config.parse({}));
@@ -100,7 +100,7 @@ test.each([
 
 test('a ring whose newest file is still empty is read in the order of its packets', async () => {
   const place = folder();
-  // The names go round: pieces 6 to 10 have the first ones, the empty file comes next, then the oldest.
+  // The names wrap around: pieces 6 to 10 have the lowest, followed by the empty file and then the oldest piece.
   const names = pieces.map((_, i) => `x.pcap${String((i + 6) % 12).padStart(2, '0')}`);
   for (const [i, piece] of pieces.entries()) writeFileSync(path.join(place, names[i]!), piece);
   writeFileSync(path.join(place, 'x.pcap05'), pcap([]));
@@ -303,7 +303,7 @@ test('a file that a ring has dropped before its turn is a fault of that file alo
   const file = describeFile(place, statSync(place));
   rmSync(place);
   const opened = openBytes(file);
-  // A reading is opened before it is asked for its first batch, and the failure comes in between.
+  // The failure occurs after the reader is opened and before its first batch is requested.
   await expect.poll(opened.fault).toBe('reading failed (ENOENT)');
   expect(await Array.fromAsync(opened.chunks())).toEqual([]);
 });

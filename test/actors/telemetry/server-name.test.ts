@@ -1,10 +1,10 @@
-/** What is known of a server by its name: whose it is, and what it has cost. */
+/** Classifying a server by its name: who owns the domain, and whether it is cheap to register. */
 import { expect, test } from 'vitest';
 import { isCheapName } from '#actors/telemetry/capture/cheap-names.ts';
 import { kindOfServer } from '#actors/telemetry/capture/server-name.ts';
 import { QUESTION } from '#proto/flow-batch.ts';
 
-/** The extension by which a TLS client names a server. */
+/** Classifies the name in a TLS server name extension (SNI) whose last `cut` bytes are missing. */
 const kindOf = (name: string, cut = 0): number => {
   const bytes = Buffer.from(`\0\0\0\0\0${name}`, 'latin1');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -7,7 +7,7 @@ const SLOTS = 16;
 test.each([1, 2, 3])('slots are found until they are removed, as in a map (seed %i)', (seed) => {
   const chance = random(seed);
   const index = slotIndex<number>(SLOTS, (slot, wanted) => slot === wanted);
-  // Few hashes, of which some belong at the very end of the table: entries crowd, and wrap around.
+  // There are few hashes, and some map to the end of the table, so entries collide and wrap around.
   const hashes = [0, 1 << 27, 2 << 27, -1, -2, -1 - (1 << 27), chance.int(0, 2 ** 32 - 1)];
   const model = new Map<number, number>();
   for (let step = 0; step < 2_000; step += 1) {

@@ -61,13 +61,13 @@ test('what is said otherwise is no refusal', () => {
   expect(said('HTTP/1.1 503 Service Unavailable\r\n')).toBe(SPEECH.webAnswer);
   expect(said('RFB 003.008\n')).toBe(SPEECH.desktop);
   expect(said('\x03\0\0\x2b\x26\xe0\0\0\0\0\0Cookie: mstshash=a')).toBe(SPEECH.desktop);
-  // A controller of a machine (ISO 8073 as well), and an LDAP search that found something.
+  // These are a connection request to a PLC, which uses ISO 8073 as RDP does, and a successful LDAP search.
   expect(said('\x03\0\0\x16\x11\xe0\0\0\0\x01\0\xc0\x01\x0a')).toBe(SPEECH.secret);
   expect(said('0\x0c\x02\x01\x02e\x07\n\x01\0\x04\0\x04\0')).toBe(SPEECH.other);
   expect(said('230 Login successful.\r\n')).toBe(SPEECH.other);
   expect(said('250 2.1.0 Ok\r\n')).toBe(SPEECH.other);
   expect(said('\x20\x03\0\0\0')).toBe(SPEECH.other);
-  // A proxy that lets somebody in, and a console, a queue and a database that do.
+  // These are successful logins to a SOCKS proxy, an RCON console, an AMQP broker and Cassandra.
   expect(said('\x01\0')).toBe(SPEECH.other);
   expect(said('\n\0\0\0\x07\0\0\0\x02\0\0\0\0\0')).toBe(SPEECH.other);
   expect(said('\x01\0\0\0\0\0\x0c\0\x0a\0\x1e\x07\xff\0\x02\0')).toBe(SPEECH.other);

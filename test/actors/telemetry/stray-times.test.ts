@@ -1,4 +1,4 @@
-/** One packet or row with a timestamp from another time. */
+/** A single packet or row whose timestamp is far from those of the others. */
 import { expect, test } from 'vitest';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { flowReader } from '#actors/telemetry/flows/reader.ts';
@@ -9,7 +9,7 @@ const S0 = 1_700_000_000;
 const YEAR_S = 365 * 86_400;
 const frame = ethernet(ip4('10.0.0.1', '10.0.0.2', 17, udp(4_000, 9, 1)));
 
-/** The times of a capture as they are handed on, all in seconds since S0. */
+/** Reads a capture with these packet times, and returns the times that the reader passes on. All are seconds since S0. */
 const packetTimes = (seconds: readonly number[], batchMax: number) => {
   const reader = captureReader(0, batchMax);
   const full = reader.push(pcap(seconds.map((s) => ({ timeUs: (S0 + s) * 1e6, frame }))));
@@ -44,7 +44,7 @@ test.each([
   }
 });
 
-/** The same of a table, whose flows last a second: when each of them ends. */
+/** Does the same for a table of one-second flows, and returns their end times. */
 const rowEnds = (seconds: readonly number[]) => {
   const cells = FEATURE_NAMES.map((name) => (name === 'flow_duration' ? 1e6 : 1));
   const lines = [['timestamp', ...FEATURE_NAMES], ...seconds.map((s) => [S0 + s, ...cells])];

@@ -1,4 +1,4 @@
-/** Accounts as those see them who log in, guess passwords, or make pages that others look at. */
+/** Accounts under ordinary logins, password guessing and cross-site requests. */
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import path from 'node:path';
@@ -101,10 +101,10 @@ test('wrong passwords are limited, and lock out nobody who has the right one', a
     Array.from({ length: WRONG_MAX + 5 }, (_, k) => status(one.logIn('admin', `guess ${k}`))),
   );
   expect(guesses.toSorted()).toEqual([...Array(WRONG_MAX).fill(401), ...Array(5).fill(429)]);
-  // The right one tells nothing to who has guessed that often.
+  // Once an address is over the limit, it cannot tell the right password from a wrong one.
   expect(await status(one.logIn('admin'))).toBe(429);
   expect(await status(one.logIn('admin', PASSWORD, { from: '198.51.100.2' }))).toBe(200);
-  // Beside the attacker: a session that goes on, and a browser that has logged in before.
+  // At the attacker's address, an existing session still works, and a browser that has logged in before can log in again.
   expect(await status(one.send('/runtime/tree', { cookie: known, from: STRANGER }))).toBe(200);
   expect(await status(one.logIn('admin', PASSWORD, { cookie: known }))).toBe(200);
   expect(await status(one.logIn('nobody', PASSWORD, { from: '198.51.100.3' }))).toBe(401);

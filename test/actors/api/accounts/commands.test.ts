@@ -1,4 +1,4 @@
-/** `users` and `tokens`, as somebody types them. */
+/** The commands `users` and `tokens`, run as from a terminal. */
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -112,14 +112,14 @@ test('what cannot be meant is refused with the remedy, and nothing is written', 
   expect((await commandLine('tokens', 'add', '\u001b[31m', ...TOPOLOGY)).err).toMatch(/up to 64/);
 });
 
-/** A terminal that types these lines, and what it shows. */
+/** Types these lines into a fake terminal. Returns the secret that was read, and the terminal's output. */
 const typing = (...lines: readonly string[]) => {
   const input = Object.assign(new PassThrough(), { isTTY: true });
   const output = new PassThrough();
   let shown = '';
   output.on('data', (chunk) => {
     shown += String(chunk);
-    // Each question is answered when it has been asked.
+    // Each line is typed only after its prompt has appeared.
     if (String(chunk).endsWith(': ')) input.write(`${lines[asked++] ?? ''}\r`);
   });
   let asked = 0;

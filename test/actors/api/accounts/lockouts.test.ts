@@ -1,4 +1,4 @@
-/** Whoever has the right to get in does get in, whatever else has happened. */
+/** Legitimate users must not be locked out. */
 
 import { chownSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { Server, Socket } from 'node:net';

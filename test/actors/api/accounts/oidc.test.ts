@@ -1,4 +1,4 @@
-/** Logging in at a provider of OpenID Connect, which runs in this test, as a browser does it. */
+/** OpenID Connect logins against a provider that runs in this test. The test plays the browser. */
 import { writeFileSync } from 'node:fs';
 import { Events, type MutableResponse, type MutableToken, OAuth2Server } from 'oauth2-mock-server';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -10,7 +10,7 @@ import { type AccountsHost, cookiesOf, openAccounts } from './host.ts';
 
 const provider = new OAuth2Server();
 let host: AccountsHost;
-/** What the provider says of whoever logs in. */
+/** The claims that the provider issues at the next login. */
 let claims: object = {};
 
 beforeAll(async () => {
@@ -28,7 +28,7 @@ afterAll(async () => {
   await provider.stop();
 });
 
-/** To the provider and back; `change` is what somebody does to the address on the way. */
+/** Follows the redirects to the provider and back. `change` tampers with the URL on the way. */
 const logIn = async (
   change = (url: URL): void => void url,
   cookie?: string,

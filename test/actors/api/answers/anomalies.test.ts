@@ -1,4 +1,4 @@
-/** Pages of anomalies, as a client sees them that follows `next`. */
+/** Pagination of anomalies, for a client that follows the `next` links. */
 import { expect, onTestFinished, test } from 'vitest';
 import { RESOURCES } from '#actors/api/requests/decode.ts';
 import type { AnomalyList } from '#actors/api/views.ts';

@@ -29,7 +29,7 @@ beforeAll(async () => {
 
 type Harm = (file: string) => void;
 
-/** The API of a validator that has started on a harmed copy of the chain. */
+/** Starts a validator's API on a copy of the chain that `harm` has damaged. */
 const after = async (harm: Harm) => {
   const folder = freshFolder();
   copyFileSync(join(original, CHAIN_FILE), join(folder, CHAIN_FILE));

@@ -1,4 +1,4 @@
-/** What the first page makes of an overview that parts of the node have not answered. */
+/** What the dashboard's first page shows when some actors have not answered for the overview. */
 import { expect, test } from 'vitest';
 import type { OverviewView, Stages } from '#actors/api/views.ts';
 import { waitingOf } from '#actors/dashboard/page/words/waiting.ts';

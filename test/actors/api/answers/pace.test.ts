@@ -68,7 +68,7 @@ test('answers may take a second of the processor at once, and then their share o
   expect(budget.allows(false)).toBe(true);
   budget.pass(2000, 2300);
   expect([budget.allows(false), budget.allows(true)]).toEqual([false, true]);
-  // A quarter of the time is paid back.
+  // The budget refills by a quarter of the elapsed time.
   budget.pass(4000, 2300);
   expect(budget.allows(false)).toBe(true);
 });

@@ -1,4 +1,4 @@
-/** Policies as the API shows them: those of the chain, with an agent and without. */
+/** How the API shows the chain's policies, on nodes with and without an agent. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { config } from '#actors/api/config.ts';
 import { type Commands, createCore, type Self } from '#actors/api/core.ts';
@@ -167,7 +167,7 @@ test.for([
   expect(host.asked().filter(({ message }) => message.kind === 'state')).toHaveLength(reads);
 });
 
-/** A full page and, just after it, the root of the state, from an executor that sends no values and whose every answer takes `delayMs`. */
+/** Requests a full page of policies and then the state root. The executor lists only ids, and takes `delayMs` for each answer. */
 const pageAndRoot = (delayMs: number) => {
   const ids = Array.from({ length: POLICIES_MAX }, (_, k) => `policy-${k}`);
   const answerTo = ({ message }: Asked): object => {

@@ -1,4 +1,4 @@
-/** What the audit log hears of the API, and when. */
+/** Which API calls are written to the audit log, and when. */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';

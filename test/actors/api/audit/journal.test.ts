@@ -1,4 +1,4 @@
-/** Changes whose API ends before the audit log has their entries. */
+/** Changes must reach the audit log even if the API stops before their entries are written. */
 import {
   appendFileSync,
   existsSync,

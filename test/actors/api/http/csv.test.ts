@@ -1,4 +1,4 @@
-/** Lists for spreadsheets, with text that somebody else has chosen. */
+/** CSV exports whose cells contain untrusted text. */
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { csvOf } from '#actors/api/http/csv.ts';
@@ -15,7 +15,7 @@ const listOf = (over: object): View =>
     ...{ kind: 'anomalies', state: '', severityMin: 0, limit: 5, before: 0 },
   });
 
-/** As spreadsheets read it. */
+/** Parses CSV as a spreadsheet does. */
 const cellsIn = (text: string): string[][] => {
   const rows: string[][] = [[]];
   for (const [, quoted, plain = '', end] of text.matchAll(

@@ -26,7 +26,7 @@ test('the same key gives the first answer, without doing it again', async () => 
   expect(await pull('a', order('y'))).toEqual([409, undefined]);
   expect(await pull('b', order('x'))).toEqual([200, 2]);
   expect(await pull('a b', order('x'))).toEqual([400, undefined]);
-  // Another one's answer is shown to nobody.
+  // The stored response is not replayed to another user.
   expect(await pull('a', order('x'), await one.as('viewer'))).toEqual([403, undefined]);
   expect(made).toBe(2);
 });

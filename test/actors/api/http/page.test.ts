@@ -1,4 +1,4 @@
-/** The dashboard as the API serves it: built once, small, and nothing from elsewhere. */
+/** The API serves the dashboard as a small bundle that is built once and loads nothing from other origins. */
 import { mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -70,7 +70,7 @@ test('the browser of somebody who is known asks the first questions while it rea
       ([, question]) => question,
     );
   const authorization = 'Bearer x';
-  // Who it is depends on a token that the browser does not send by itself.
+  // In this test, any Authorization header counts as a login.
   const frame = ['/api/v1/dashboard/overview'];
   expect(await linked('/settings', { authorization })).toEqual(frame);
   expect(await linked('/incidents/a?b', { authorization })).toEqual([
@@ -78,7 +78,7 @@ test('the browser of somebody who is known asks the first questions while it rea
     '/api/v1/anomalies?limit=200',
     '/api/v1/policies?active=true&limit=100',
   ]);
-  // Each refusal would stand in the audit log.
+  // An anonymous visitor gets no preload links, because each refused preload would be written to the audit log.
   expect(await linked('/')).toEqual([]);
   const told = async (headers: object) =>
     (await app.inject({ url: '/', headers: { ...headers } })).headers['server-timing'];

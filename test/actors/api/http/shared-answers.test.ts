@@ -1,4 +1,4 @@
-/** Many who ask the same, and what they cost. */
+/** Clients that send the same request share the work of one response. */
 import { afterEach, expect, test } from 'vitest';
 import { problem } from '#actors/api/http/problem.ts';
 import type { View } from '#actors/api/views.ts';

@@ -37,7 +37,7 @@ afterAll(async () => {
   folder.remove();
 });
 
-/** Over a connection of its own; `shown` is the name of a certificate with its key. */
+/** Sends a request over a new connection. `trusted` is the CA file, and `shown` names the client certificate and its key. */
 const ask = (trusted: string, shown?: string, route = 'health') =>
   new Promise<{ status: number; hsts: unknown; name: unknown }>((resolve, reject) => {
     const agent = new Agent({
@@ -60,7 +60,7 @@ const ask = (trusted: string, shown?: string, route = 'health') =>
   });
 
 test('whoever shows a certificate of the authority has the role of its name', async () => {
-  // For an operator; there is no node behind it that could answer.
+  // This route requires an operator. No node is behind it, so an authorised call gets 503.
   const status = async (shown?: string) => (await ask('ca.pem', shown, 'runtime/trace')).status;
   expect([await status('client'), await status('other'), await status()]).toEqual([503, 401, 401]);
 });
@@ -97,7 +97,7 @@ test('a key of another algorithm, written before its certificate, leaves the old
 });
 
 test('a certificate that cannot even be looked at leaves the old one in use', async () => {
-  // Root may look into any folder, so a loop of links stands in for one that is closed.
+  // Root ignores permissions, so a symlink loop stands in for an unreadable folder.
   rmSync(tls.cert);
   symlinkSync(tls.cert, tls.cert);
   expect(await ask('other.pem')).toMatchObject({ status: 200, name: 'other' });

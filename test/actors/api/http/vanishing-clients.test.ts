@@ -33,7 +33,7 @@ const hangUp = async ({ log }: AccountsHost, socket: Socket): Promise<void> => {
   await expect.poll(lines).toBeGreaterThan(before);
 };
 
-/** An audit log that takes its time, as a disk does: answers wait for it. */
+/** An audit log whose writes can be delayed, as on a slow disk. Responses wait for them. */
 const slowLog = () => {
   const log = {
     isSlow: false,
@@ -82,7 +82,7 @@ test('a request keeps its place for as long as an actor works on it, even withou
 });
 
 test('a client that does not read its answer loses its place', async () => {
-  // More than the buffers of the kernel hold.
+  // The response is larger than the kernel's socket buffers.
   const metrics = async (): Promise<string> => 'x'.repeat(16 << 20);
   const one = await open({ system: { metrics }, settings: { requestsMax: 1, requestMs: 1000 } });
   const cookie = await one.as('viewer');

@@ -1,4 +1,4 @@
-/** Why an incident was reported, and when what happened, from a chain that a real executor has committed. */
+/** The explanation and timeline of an incident, from a chain that a real executor has committed. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { client } from '#actors/api/client.ts';
 import { timelineOf } from '#actors/api/parts/timeline.ts';

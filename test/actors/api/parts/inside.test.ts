@@ -1,4 +1,4 @@
-/** Looking into a running system and intervening, through the API: it does what the commands do. */
+/** The API's routes for inspecting and controlling a running system do the same as the commands. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -18,7 +18,7 @@ beforeAll(async () => {
   writeFileSync(operatorTokenFile, TOKEN, { mode: 0o600 });
   const ticking = actor('ticking', new URL('../fixtures/ticking.ts', import.meta.url));
   system = await testSystem([ticking], { controlSocket: true, trace: { carried: true, ratio: 1 } });
-  // A clock that stands would let one answer be shared for good.
+  // With a frozen clock, a cached response would never expire.
   const settings = { operatorTokenFile };
   host = await openHttp({ dataDir: system.dataDir, settings, now: Date.now });
 });
@@ -59,7 +59,7 @@ test('an actor is suspended, goes on and is restarted, by whoever has the token'
 test('messages are followed as they pass, and the trace of one shows its whole way', async () => {
   const query = { to: 'ticking', kind: 'tick', rate: 100 };
   let id = '';
-  // The node has eight live traces at most: that of a client that has gone is over.
+  // The node allows eight live traces, so ten in a row work only if each ends when its client disconnects.
   for (let k = 0; k < 10; k++) {
     for await (const reading of api().follow('GET /runtime/trace', { query })) {
       const [line] = checked('GET /runtime/trace', reading).lines;

@@ -1,4 +1,4 @@
-/** A person's word on an anomaly, on its way through the API. */
+/** How the API passes on a user's verdict on an anomaly. */
 import { expect, test } from 'vitest';
 import type { Answer } from '#actors/api/core.ts';
 import { OPERATIONS } from '#actors/api/requests/operations.ts';

@@ -1,4 +1,4 @@
-/** openapi.json is a valid description of what the server routes, and the client speaks to a server by it. */
+/** openapi.json is valid and matches the server's routes, and the client that is based on it works against a server. */
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { client } from '#actors/api/client.ts';

@@ -1,4 +1,4 @@
-/** What openapi.json tells generated clients has to be accepted from them. */
+/** The API must accept parameters in the form that openapi.json prescribes for generated clients. */
 import { expect, test } from 'vitest';
 import { wordsIn } from '#actors/api/requests/decode.ts';
 import { PARAMETERS } from '#actors/api/requests/parameters.ts';

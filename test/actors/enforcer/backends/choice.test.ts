@@ -7,7 +7,7 @@ import { temporaryFolder } from '#test/kit/node/processes.ts';
 test('a timeout that is longer than a timer of Node lets a call to the firewall finish', async () => {
   const { path: folder, remove } = temporaryFolder('choice-');
   onTestFinished(remove);
-  // With a namespace every call goes through `ip`, so this one keeps them from the kernel.
+  // With a network namespace every call goes through `ip`, so this stub keeps the calls away from the kernel.
   writeFileSync(path.join(folder, 'ip'), '#!/bin/sh\n', { mode: 0o755 });
   vi.stubEnv('PATH', folder);
   onTestFinished(() => void vi.unstubAllEnvs());

@@ -7,7 +7,7 @@ const SEED = 20_261_220;
 const ADDRESSES = 24;
 const PORTS = 8;
 
-/** What covers a point, told the plain way: the latest expiry of all boxes that hold it, 0 for none. */
+/** The reference implementation: returns the latest expiry of the boxes that contain the point, or 0 if none does. */
 const naive = (boxes: readonly Box[], address: bigint, port: number): number =>
   Math.max(
     0,
@@ -105,7 +105,7 @@ test('neighbours that end together are one piece', () => {
 });
 
 test('the work of cutting networks within each other grows with their number, not with its square', () => {
-  /** How often a field of a box is read: whoever compares boxes reads them. */
+  /** Reads of the boxes' fields measure the work, because every comparison needs them. */
   let reads = 0;
   const counting: ProxyHandler<Box> = {
     get: (box, field) => {
@@ -123,6 +123,6 @@ test('the work of cutting networks within each other grows with their number, no
     expect(disjoint(boxes).length).toBeGreaterThan(count / 2);
     return reads;
   };
-  // Sixteen times as many: a little more than sixteen times the work, for their order; a square would be 256.
+  // With sorting, 16 times as many boxes take a little over 16 times the work. A quadratic algorithm would take 256 times.
   expect(readsOf(4000) / readsOf(250)).toBeLessThan(25);
 });

@@ -1,4 +1,4 @@
-/** What a firewall of sets is believed to hold, when it answers slowly or refuses. */
+/** The backend's view of the firewall's sets when the firewall is slow or rejects writes. */
 import { expect, test, vi } from 'vitest';
 import { type Backend, NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
 import type { Driver } from '#actors/enforcer/backends/driver.ts';
@@ -16,7 +16,7 @@ import { entryOf } from '../../../integration/firewall/backends.ts';
 
 const SLOW_MS = 4000;
 
-/** Each call begins so many milliseconds before the kernel hears of it. */
+/** A fake kernel that each write reaches after `writeMs`, and each read after `readMs`. */
 const slowKernel = (slow: { writeMs: number; readMs: number; isOvertaken?: boolean }) => {
   const clock = { nowMs: Date.now() };
   const until = new Map<string, Map<string, number>>();

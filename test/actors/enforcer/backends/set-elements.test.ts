@@ -1,4 +1,4 @@
-/** The sets of a firewall as the agent keeps them, against a firewall that is a map. */
+/** The agent's bookkeeping of firewall sets, checked against a fake firewall in a Map. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { firewallRulesOf, rateOf } from '#actors/enforcer/backends/firewall-rules.ts';
@@ -51,7 +51,7 @@ test('an element that is wanted for longer than the firewall can be told is writ
   expect(written(2300)).toEqual(['without 10.0.0.1']);
 });
 
-/** Takes changes as a kernel does: one that does not fit is an error. */
+/** A fake kernel. Like a real one, it fails on a change that does not match the set's contents. */
 const kernel = () => {
   const sets = new Map<string, Contents>();
   const take = (changes: readonly SetChange[]): void => {

@@ -1,4 +1,4 @@
-/** A hand on the brake from outside: the agent lets go at once, says so, and takes hold again. */
+/** When the emergency brake is pulled, the agent stops enforcing at once and reports it. It resumes on release. */
 import fs, { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
@@ -62,7 +62,7 @@ test('pulled, nothing is enforced from the answer on; released, what is committe
     ...{ coverage: 0, byStatus: { failed: 1 } },
     brake: { code: 'panic', by: 'somebody', sinceMs: nowMs, untilMs },
   });
-  // The very file that the command writes: beside the agent it ends the same brake.
+  // The agent writes the same file as the `panic` command, so the command can release this brake too.
   expect(readBrake(folder.path, nowMs)).toMatchObject({
     by: 'somebody',
     reason: 'lockout',
@@ -71,7 +71,7 @@ test('pulled, nothing is enforced from the answer on; released, what is committe
   await agent.tell(release);
   expect(agent.replies()).toEqual([{ outcome: 'done', text: '' }]);
   expect(agent.acks()).toEqual(['applied']);
-  // What was missing is counted once more: the next comparison finds it there.
+  // Coverage is complete again only after the next reconciliation has found the restored policy.
   await agent.tell({ kind: 'reconcile' });
   expect(await shown(agent)).toMatchObject({ coverage: 1, brake: null });
   const events = readFileSync(auditFile(folder.path), 'utf8').trim().split('\n');

@@ -1,4 +1,4 @@
-/** `panic`, as a program calls it. */
+/** The `panic` command, as a script uses it. */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

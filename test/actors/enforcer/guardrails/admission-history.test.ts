@@ -1,4 +1,4 @@
-/** What a rule says of its own pace, against a model that keeps everything and counts by looking at all of it. */
+/** A rule's limits on how often policies are admitted, checked against a naive model that keeps the whole history. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
@@ -21,7 +21,7 @@ import { ruleOf } from '#test/kit/chain/messages.ts';
 
 const SEED = 20_261_120;
 
-/** One policy that asks to come into force so long after the one before it; the clock may be put back. */
+/** A policy that arrives `afterMs` after the previous one. A negative value sets the clock back. */
 type Wish = { readonly afterMs: number; readonly rule: PolicyRule; readonly restarts: boolean };
 
 const few = fc.integer({ min: 1, max: 2 });
@@ -66,7 +66,7 @@ const wish: fc.Arbitrary<Wish> = fc
 
 type Past = { readonly atMs: number; readonly rule: PolicyRule };
 
-/** The contract, word for word, over all that ever came into force. */
+/** The reference model: applies the rule's limits literally to every policy that was ever admitted. */
 const mayCome = (rule: PolicyRule, past: readonly Past[], atMs: number): boolean => {
   const { guardrails: limits, target } = rule;
   const within = (s: number) => past.filter((one) => one.atMs > atMs - s * 1000);
@@ -85,7 +85,7 @@ const mayCome = (rule: PolicyRule, past: readonly Past[], atMs: number): boolean
     });
 };
 
-/** As the store keeps them. */
+/** Prunes the admissions as the store does. */
 const kept = (disk: readonly Admission[], rememberedMax: number): readonly Admission[] =>
   disk.slice(
     disk.findLastIndex(
@@ -93,7 +93,7 @@ const kept = (disk: readonly Admission[], rememberedMax: number): readonly Admis
     ) + 1,
   );
 
-/** Runs the wishes through the agent's memory; a restart finds what a disk kept. */
+/** Feeds the policies to the agent's admission history. A restart reloads what the store would have kept. */
 const run = (
   wishes: readonly Wish[],
   rememberedMax: number,
@@ -114,7 +114,7 @@ const run = (
       });
     }
     const isLet = admissionCap(rule, { history: pace, atMs: nowMs, crypto }) === undefined;
-    // A clock that was put back stands still until it has caught up, or the agent was restarted.
+    // After the clock is set back, the history's time stands still until the clock catches up or the agent restarts.
     const atMs = Math.max(nowMs, past.at(-1)?.atMs ?? 0);
     look(isLet, mayCome(rule, past, atMs), pace, past);
     if (!isLet) continue;
@@ -135,7 +135,7 @@ test('a policy comes into force exactly when its own limits let it, whenever the
 
 test('with less memory than policies an agent lets through less, never more, and forgets', () => {
   const rememberedMax = 3;
-  // What was forgotten by a clock that was ahead does not come back when a restart corrects it: this one goes forward.
+  // The clock only moves forward here, because entries that were pruned while it was ahead stay lost when it is corrected.
   const forward = wish.map((one) => ({ ...one, afterMs: Math.abs(one.afterMs) }));
   fc.assert(
     fc.property(fc.array(forward, { maxLength: 40 }), (wishes) => {

@@ -1,4 +1,4 @@
-/** What a rule asks of the agent that obeys it: its pace, a pause before it gets harsher, and canaries first. */
+/** The guardrails that a rule sets for the agent: rate limits, a cooldown before escalation, and canary rollout. */
 import path from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import type { EnforcerConfig } from '#actors/enforcer/config.ts';
@@ -12,7 +12,7 @@ type Limits = Partial<PolicyRule['guardrails']>;
 type Order = Omit<Partial<PolicyRule>, 'guardrails'> & { readonly limits?: Limits };
 
 let count = 0;
-/** A committed policy for an address of its own, unless the order names one, and its removal. */
+/** Returns a committed policy and its removal. The target is a new address unless the order names one. */
 const ordered = ({ limits = {}, ...over }: Order = {}) => {
   count++;
   return orderedPolicy({
@@ -23,7 +23,7 @@ const ordered = ({ limits = {}, ...over }: Order = {}) => {
 };
 const home = agentHome(committedPolicy().state.committedMs + 100);
 const { begin } = home;
-/** What is stopped in order begins again. */
+/** Stops the agent gracefully and starts it again. */
 const restart = async (settings: Partial<EnforcerConfig> = {}): Promise<Agent> => {
   await home.end();
   return begin(settings);
@@ -32,7 +32,7 @@ beforeEach(() => {
   count = 0;
 });
 
-/** What the agent says of orders that come one after the other. */
+/** Delivers the orders one by one, and returns the agent's acks. */
 const saysOf = async (agent: Agent, ...orders: readonly ReturnType<typeof ordered>[]) => {
   for (const { added } of orders) await agent.receive(updateOf(added));
   return agent.acks();
@@ -40,7 +40,7 @@ const saysOf = async (agent: Agent, ...orders: readonly ReturnType<typeof ordere
 const reasonOf = async (agent: Agent, id: string): Promise<string | undefined> =>
   (await viewsOf(agent)).find((one) => one.id === id)?.reason;
 
-/** Somebody approves it for ten minutes. */
+/** Approves the policy for ten minutes. */
 const letThrough = (id: string): void =>
   approve(home.path, [{ id, untilMs: home.nowMs + 600_000, held: '' }], 'me', '', home.nowMs);
 
@@ -174,7 +174,7 @@ test.each(['tenant', 'region'] as const)(
     expect(await reasonOf(agent, second.added.policyId)).toBe(
       `too-many-of-${kind}: 1 policies of ${kind} acme of at most 1 in a minute`,
     );
-    // Who names none is counted with those who name none.
+    // Policies without a tenant or region share one limit.
     expect(await saysOf(agent, ordered({ limits }), ordered({ limits }))).toEqual([
       ...['applied', `failed too-many-of-${kind}`],
     ]);
@@ -236,7 +236,7 @@ test('a cooldown lasts over the removal of what came before, and over a restart;
   const after = await restart();
   const harsher = ordered({ action: 'reject', target, limits: patient });
   expect(await saysOf(after, harsher)).toEqual(['failed escalation-cooldown']);
-  // Of what is held, too.
+  // Removing a held policy needs no cooldown either.
   await after.receive(harsher.removal);
   expect(after.acks()).toEqual(['applied']);
 });
@@ -259,7 +259,7 @@ test('by default an agent is a canary of nothing, and a person makes it none', a
   letThrough(id);
   await agent.tell({ kind: 'tick' });
   expect(await saysOf(agent, one)).toEqual(['failed not-canary']);
-  // What it never had it lets go of like anybody.
+  // The agent acknowledges the removal although it never applied the policy.
   await agent.receive(one.removal);
   expect(agent.acks()).toEqual(['applied']);
 });

@@ -1,4 +1,4 @@
-/** What an operator lets through: nothing that the chain agreed on before it blocks it any more. */
+/** An operator's allowance overrides all blocks that were committed before it. */
 import { expect, test } from 'vitest';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import type { PolicyRule } from '#proto/policy.ts';

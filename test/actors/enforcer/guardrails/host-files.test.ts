@@ -1,4 +1,4 @@
-/** Whom an agent protects on hosts that show it more or less of themselves. The files are those of a made-up host. */
+/** Which addresses an agent protects, depending on how much of its host it can see. The host's files are faked. */
 import { execFileSync, spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -12,7 +12,7 @@ import { temporaryFolder } from '#test/kit/node/processes.ts';
 
 const ADMIN = '198.51.100.7/32';
 const GUESSER = '198.51.100.8/32';
-/** Both are connected to port 22, the first with socket 4711. */
+/** Two clients are connected to port 22. The first one's socket has the inode 4711. */
 const CONNECTIONS = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
    0: 0100007F:0016 076433C6:9C40 01 00000000:00000000 00:00000000 00000000     0        0 4711 1
    1: 0100007F:0016 086433C6:9C41 01 00000000:00000000 00:00000000 00000000     0        0 4712 1
@@ -45,7 +45,7 @@ const looking = (pidNamespace = HOST_PIDS) => {
     ...{ netns: '', sshConnection: '', now: () => nowMs },
     ...{ root: folder.path, pidNamespace },
   });
-  /** On a busy machine `ip` may take longer than an agent waits for it. The time stands, so another look sees the same. */
+  /** Retries the survey, because `ip` may time out on a busy machine. The clock is frozen, so a retry sees the same state. */
   const seen = () =>
     until(async () => {
       const found = await survey();
@@ -129,7 +129,7 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
     const late = 'a session over ssh is protected only after three minutes';
     expect(await look()).toMatchObject({ admins: [], limitations: expect.stringContaining(late) });
     nowMs += 2 * MINUTE_MS;
-    // The guesser was thrown out, and has come back.
+    // sshd has disconnected the password guesser, which has reconnected with a new socket.
     write('proc/net/tcp', CONNECTIONS.replace('4712', '4713'));
     expect(await look()).toMatchObject({ admins: [] });
     nowMs += MINUTE_MS;

@@ -1,4 +1,4 @@
-/** An agent that has never seen its host blocks nothing there, says why, and makes up for it as soon as it has. */
+/** Until an agent has surveyed its host, it blocks nothing and says why. It applies the waiting policies afterwards. */
 import path from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { approval } from '#actors/enforcer/decisions/approve.ts';

@@ -1,4 +1,4 @@
-/** An agent that was away reads in one fetch what other agents read one by one, and must come to the same end. */
+/** An agent that catches up in one fetch must reach the same state as agents that read the updates one by one. */
 import { expect, test } from 'vitest';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';

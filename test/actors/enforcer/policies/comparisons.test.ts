@@ -68,7 +68,7 @@ const id = 'policy';
 const inForce = (reason: string): Applied => ({ id, ok: true, reason });
 const fails = (code: string, reason: string): Applied => ({ id, ok: false, code, reason });
 
-/** The reasons that are acknowledged when comparisons find these outcomes for a policy that was stored like this. */
+/** Returns the reasons in the agent's acks when reconciliations have these outcomes for a stored policy. */
 const reasonsSaid = (outcomes: readonly Applied[], stored: Partial<Entry> = {}) => {
   const core = createCore(crypto);
   const state = core.init(config.parse({}));

@@ -1,4 +1,4 @@
-/** How much of what is committed is in force, as the agent says it: nothing enforced is never shown as whole. */
+/** Coverage is the share of committed policies that are in force. An agent that enforces nothing must not report full coverage. */
 import { expect, test } from 'vitest';
 import type { Applied } from '#actors/enforcer/backends/backend.ts';
 import type { Reconciled } from '#actors/enforcer/backends/reconciliation.ts';

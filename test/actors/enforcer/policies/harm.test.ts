@@ -1,4 +1,4 @@
-/** What an agent says of a policy that it takes back is all that feedback has for its proposals. */
+/** Feedback bases its proposals only on what an agent reports when it withdraws a harmful policy. */
 import { expect, test } from 'vitest';
 import {
   applied,

@@ -1,4 +1,4 @@
-/** Batches on their way to a verdict: what is done beside, in which order, and what one may not do to another. */
+/** The pipeline for batches of policy updates: what runs concurrently, in which order, and how batches affect each other. */
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Applied } from '#actors/enforcer/backends/backend.ts';
@@ -51,7 +51,7 @@ const began = (host = NO_HOST, settings = {}) => {
     waiting.push(...all.filter((one) => one.effect === 'io'));
     return { polls: polls(all) };
   };
-  /** The oldest command of this name that was not carried out; undefined where there is none. */
+  /** Takes the argument of the oldest pending command with this name, or returns undefined if there is none. */
   const next = <K extends keyof Commands>(command: K): Commands[K] | undefined => {
     const at = waiting.findIndex((one) => one.command === command);
     return at < 0 ? undefined : (waiting.splice(at, 1)[0]!.argument as Commands[K]);
@@ -68,7 +68,7 @@ const began = (host = NO_HOST, settings = {}) => {
       const bytes = encodeRecords(records);
       const fetched = { outcome: 'ok', records: bytes, positions: [offset] } as const;
       const heard = step({ kind: 'fetched', result: { ok: true, value: fetched } });
-      // As the lane does: what was fetched is gone when the step is over.
+      // The fetched bytes are valid only during the step, as with the real bus.
       bytes.fill(0);
       return heard;
     },
@@ -109,7 +109,7 @@ const second = updates.slice(MANY, 2 * MANY);
 const third = updates.slice(2 * MANY);
 const applied = (from: number, to: number) => ids.slice(from, to).map((id) => `${id} applied`);
 
-/** Everything else of the message is as its sender wrote it. */
+/** Flips one bit of the signature, and leaves the rest of the message intact. */
 const withBadSignature = (bytes: Uint8Array): Uint8Array => {
   const { signature } = controlClaim('policy-update', bytes)!;
   const forged = bytes.slice();
@@ -229,7 +229,7 @@ test('what the backend refuses of one batch is no matter of the next', () => {
 
 test('two batches are heard beyond those in hand, and no more until one is durable', () => {
   const small = (k: number) => updates.slice(k, k + 1);
-  // Two in hand, two heard: the fourth is asked for nothing behind it.
+  // Two batches are in progress and two are queued, so the fourth triggers no further fetch.
   expect([0, 1, 2, 3].map((k) => agent.hear(small(k)).polls)).toEqual([1, 1, 1, 0]);
   agent.enforce();
   agent.save();
@@ -247,7 +247,7 @@ test('peers that one batch cuts off count for the next ones, also where the back
   expect(codeOf(0)).toBe('applied');
   expect(codeOf(1, [ids[1]!])).toBe('failed rejected');
   expect(codeOf(2)).toBe('failed too-many-peers');
-  // Other neighbours: those that were cut off are not among them.
+  // The host now has other peers, none of which is blocked yet.
   const others = policies.slice(4, 24).map(({ state }) => parseIp(state.targets[0]!)!);
   agent.step({ kind: 'surveyed', host: { ...NO_HOST, peers: others } });
   expect([5, 6, 7].map((k) => codeOf(k))).toEqual(['applied', 'applied', 'failed too-many-peers']);
@@ -291,7 +291,7 @@ describe('an agent that dies', () => {
       let met = 0;
       const dying = await begin('b', ({ effect, command, message }) => {
         const kind = effect === 'ask' ? (message as { kind: string }).kind : command;
-        // In the midst of them, where there are many.
+        // The agent dies at the first save, or halfway through the effects that occur once per policy.
         return kind === moment && ++met > (moment === 'save' ? 0 : MANY / 2);
       });
       await expect(dying.receive(...first)).rejects.toThrow('dead');

@@ -1,4 +1,4 @@
-/** What a policy does to clients decides how long it stays: the agent takes it back, or releases a limit. */
+/** A policy's effect on clients decides whether the agent withdraws it early or releases its rate limit. */
 import { expect, test } from 'vitest';
 import type { PolicyEffect } from '#actors/enforcer/backends/backend.ts';
 import { policyEffects } from '#actors/enforcer/backends/policy-effects.ts';

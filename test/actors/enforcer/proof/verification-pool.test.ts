@@ -1,4 +1,4 @@
-/** Many messages on the pool: in memory that is lent, and on the agent's own thread where the pool fails. */
+/** Large batches are verified on the worker pool in borrowed memory, or on the agent's own thread if the pool fails. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -35,7 +35,7 @@ beforeAll(() => {
 });
 afterAll(() => folder.remove());
 
-/** What the agent's io asks of its port; `pool` is whatever the test makes of it. */
+/** A fake port for the agent's io, in which `pool` stands in for the worker pool. */
 const portWith = (pool: (task: VerificationTask) => Promise<string>) => {
   const warnings: string[] = [];
   const failures: number[] = [];

@@ -1,4 +1,4 @@
-/** What the pool says of messages is what the agent's own thread says, of each of them, and of the pinned genesis alone. */
+/** The worker pool gives the same result for each message as the agent's own thread, and trusts only the pinned genesis. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -23,7 +23,7 @@ const policies = committedBlock(genesis, 8, '198.51');
 const updates = policies.map((policy) => updateOf(policy));
 const verify = updateVerifier(genesis, genesisCommittee(genesis, crypto), crypto);
 
-/** Everything else of the message is as its sender wrote it. */
+/** Flips one bit of the signature, and leaves the rest of the message intact. */
 const withBadSignature = (bytes: Uint8Array): Uint8Array => {
   const { signature } = controlClaim('policy-update', bytes)!;
   const forged = bytes.slice();

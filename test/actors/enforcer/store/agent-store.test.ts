@@ -1,4 +1,4 @@
-/** The agent's disk: no acknowledgement is lost, what has arrived leaves without a wait of its own, what came into force is remembered. */
+/** The agent's store loses no ack, deletes delivered acks without an extra wait for the disk, and remembers admitted policies. */
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -35,7 +35,7 @@ afterEach(() => {
 const ackOf = (id: string): Ack => ({ id, policyId: `policy-${id}`, bytes: utf8(id) });
 const MIGRATED = Array<string>(7).fill('');
 const nothing = { entries: [], forgotten: [], admitted: [], positions: [] };
-/** As whoever starts after a crash at this moment would find it. */
+/** Returns the ids that a restart would find in the table after a crash at this moment. */
 const found = (table = 'outbox'): readonly string[] => {
   const store = openStore(file(), { migrations: MIGRATED });
   try {
@@ -113,7 +113,7 @@ test('of what came into force the newest are kept, and all of the last minute', 
   expect(disk.load(0).admitted.map(({ atMs }) => atMs)).toEqual(
     many.slice(-REMEMBERED_MAX).map((k) => k * MINUTE_MS),
   );
-  // A clock that was ahead for one of them keeps no other one.
+  // An entry with a timestamp far in the future does not prevent the pruning of others.
   disk.save({ ...nothing, acks: [], admitted: [admitted(1e15)] });
   disk.save({ ...nothing, acks: [], admitted: many.map((k) => admitted(k * MINUTE_MS)) });
   expect(disk.load(0).admitted).toHaveLength(REMEMBERED_MAX);
@@ -133,7 +133,7 @@ test('how far the topic is read is durable with what came of it, and not without
   const broken = { ...ackOf('b'), bytes: null as unknown as Uint8Array };
   expect(() => disk.save({ ...nothing, acks: [broken], positions: positions([2, 10]) })).toThrow();
   expect(disk.load(0).positions).toEqual([4, BEGINNING, 10]);
-  // A topic that was made anew is shorter.
+  // The position can go back, because a recreated topic is shorter.
   disk.save({ ...nothing, acks: [], positions: positions([2, 0]) });
   expect(disk.load(0).positions).toEqual([4, BEGINNING, 1]);
 });

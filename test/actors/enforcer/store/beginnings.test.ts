@@ -1,4 +1,4 @@
-/** Where an agent begins to read: its own disk says it, not the mark of a group that others may have moved. */
+/** An agent resumes from the position in its own store, not from a consumer group's offset, which others may have moved. */
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { BEGINNING } from '#runtime/bus/protocol.ts';

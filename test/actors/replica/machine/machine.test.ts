@@ -27,7 +27,7 @@ import {
   votesIn,
 } from '#test/kit/simulator/solo.ts';
 
-/** Led by the second validator by id; the machine under test is the first and leads views 4, 8, ... */
+/** The second validator by id leads view 1. The machine under test is the first, and leads views 4, 8 and so on. */
 const timely = { timeMs: NOW_MS - 10 };
 const b1 = blockOn(genesis, [{ kind: 'anomaly', bytes: Uint8Array.of(1) }], timely);
 const b2 = blockOn(b1.header, [], { timeMs: NOW_MS - 5 });
@@ -85,7 +85,7 @@ test('a header more than five seconds ahead of the local clock gets no vote, but
   const ahead = solo();
   expect(votesIn(ahead.serve(ahead.hear(leader1, first, early), early))).toEqual([]);
   expect(ahead.state.nodes.has(hashOf(b1.header))).toBe(true);
-  // Behind it is a block that takes up what has waited for a quorum.
+  // A header may be far behind the clock, because its block may carry transactions that waited long for a quorum.
   for (const atMs of [b1.header.timeMs - 5_000, b1.header.timeMs + 3_600_000]) {
     const machine = solo();
     expect(votesIn(machine.serve(machine.hear(leader1, first, atMs), atMs))).toEqual([1]);

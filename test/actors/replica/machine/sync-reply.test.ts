@@ -53,7 +53,7 @@ test('where nothing is committed, a reply says that nothing is here', () => {
   expect(codeOf(verify(reply))).toBe('nothing sent');
 });
 
-/** As `block` says of itself in its header. */
+/** Returns the block with a header that claims a payload of `payloadBytes`. */
 const weighing = (block: Block, payloadBytes: number): Block => ({
   header: { ...block.header, payloadBytes },
   txs: block.txs,

@@ -1,4 +1,4 @@
-/** What a network plugin makes of our objects is what the policies say, for every address. */
+/** For every address, a network plugin that applies the generated objects allows or denies what the policies say. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bodiesOf, openBody } from '#actors/enforcer/backends/kubernetes/objects.ts';
@@ -116,7 +116,7 @@ test('after each single write what is open before and after stays open, and what
             };
             expect(at.filter(isWrong)).toEqual([]);
           }
-          // Taking away a base that was only just made waits for the next reading.
+          // A base object that these steps have just created is deleted only after the objects are next read from the cluster.
           if (next.length === 0) standing = [];
           expect(standing.map((one) => one.metadata.name).sort()).toEqual(
             next.map((one) => one.metadata.name).sort(),
@@ -144,7 +144,7 @@ const selector: fc.Arbitrary<Selector> = fc.record({
 });
 
 test('two selectors can meet exactly when there are labels that both select', () => {
-  // d stands for every value that nobody names.
+  // `d` stands for any value that no selector mentions.
   const options = [undefined, 'a', 'b', 'c', 'd'];
   const all = options.flatMap((app) =>
     options.map((tier) => ({
