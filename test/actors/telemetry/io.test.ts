@@ -9,7 +9,7 @@ import { config } from '#actors/telemetry/config.ts';
 import type { Commands, Self } from '#actors/telemetry/core.ts';
 import { usableFiles } from '#actors/telemetry/inspect.ts';
 import { io } from '#actors/telemetry/io.ts';
-import { FEATURE_NAMES, recordsOf } from '#proto/flow-batch.ts';
+import { FEATURE_NAMES, PACKET, recordsOf } from '#proto/flow-batch.ts';
 import type { IoAdapter, IoPort } from '#runtime/actor.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
@@ -328,10 +328,16 @@ test('generated packets bear the time at which they are handed out', async () =>
   await opened.adapter.commands.begin({});
   const beganMs = Date.now();
   let total = 0;
-  while (Date.now() - beganMs < 300) {
+  // The first packets cover the seconds before the start, so the test reads on until it gets a later one.
+  await until(async () => {
     await opened.adapter.commands.next({ epoch: 1 });
-    total += counts(opened.messages.splice(0)).reduce((sum, count) => sum + count, 0);
-  }
+    const read = opened.messages.splice(0).findLast((one) => one.kind === 'read');
+    if (read?.batch.shape !== 'packets' || read.batch.count === 0) return false;
+    total += read.batch.count;
+    const lastMs = PACKET.get.timeUs(recordsOf(read.batch.packets), read.batch.count - 1) / 1000;
+    expect(lastMs).toBeLessThanOrEqual(Date.now());
+    return lastMs > beganMs;
+  });
   expect(total).toBeGreaterThan(20);
   await opened.adapter.close?.();
 });
