@@ -277,12 +277,14 @@ test('a syslog server that keeps the connection open has the message all the sam
 });
 
 test('an answer whose body never ends is a delivery, and takes nobody down when it breaks off', async () => {
+  let breakOff = (): void => {};
   const { url } = await httpReceiver((answer) => {
     answer.writeHead(200).write('ok');
-    setTimeout(() => answer.destroy(), 50);
-  });
+    breakOff = () => void answer.destroy();
+  }, status(200));
   expect((await sendBy('webhook', { url, secretFile })).outcome).toBe('delivered');
-  // An error that nobody handles would fail the test file: the connection is cut while this one is sent.
+  breakOff();
+  // The sender notices the broken connection during this second delivery. An unhandled error would fail the test file.
   expect((await sendBy('webhook', { url, secretFile })).outcome).toBe('delivered');
 });
 

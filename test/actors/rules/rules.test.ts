@@ -364,15 +364,9 @@ test('a change of the file is noticed', async () => {
   try {
     expect(seen).toMatchObject([{ kind: 'file', text }]);
     writeFileSync(file, `${text}\n# changed`);
-    for (let i = 0; i < 50 && seen.length < 2; i += 1) {
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-    expect(seen[1]).toMatchObject({ kind: 'file', text: `${text}\n# changed` });
+    await expect.poll(() => seen[1]).toMatchObject({ kind: 'file', text: `${text}\n# changed` });
     rmSync(file);
-    for (let i = 0; i < 50 && seen.length < 3; i += 1) {
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-    expect(seen[2]).toMatchObject({ kind: 'unreadable' });
+    await expect.poll(() => seen[2]).toMatchObject({ kind: 'unreadable' });
   } finally {
     await adapter.close?.();
     rmSync(folder, { recursive: true, force: true });
