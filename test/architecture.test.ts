@@ -72,7 +72,7 @@ test('a folder imports only what stands to its left, an actor of another only it
   expect(importDirection(product)).toEqual([]);
 });
 
-/** Two files each that name each other's types, and are read together. */
+/** The allowed import cycles: pairs of files that use each other's types. */
 const READ_TOGETHER = [
   'actors/replica/machine/events.ts, actors/replica/machine/record.ts',
   'actors/telemetry/capture/framing.ts, actors/telemetry/capture/pcapng.ts',
@@ -121,7 +121,7 @@ test('what is imported from npm is a dependency whose reason stands in ARCHITECT
     dependencies: object;
     devDependencies: object;
   };
-  // The published package has a copy of that one, which would download more than is needed (packing.ts).
+  // The published package contains a copy of onnxruntime-node, whose own installation downloads more than is needed (packing.ts).
   const declared = [...Object.keys(manifest.dependencies), 'onnxruntime-node'];
   const tools = [
     'proto/generate.ts',
@@ -133,7 +133,7 @@ test('what is imported from npm is a dependency whose reason stands in ARCHITECT
   const reasons = read('ARCHITECTURE.md').text;
   const [pages, others] = [shipped.filter(isPage), shipped.filter((one) => !isPage(one))];
   expect(dependencies(others, declared, reasons)).toEqual([]);
-  // Bundled when the page is built, they are needed for nothing else.
+  // The dashboard may import development dependencies, because they are bundled when it is built.
   const bundled = Object.keys(manifest.devDependencies);
   expect(dependencies(pages, [...declared, ...bundled], reasons)).toEqual([]);
 });

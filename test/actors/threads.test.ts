@@ -1,6 +1,6 @@
 /**
- * What the thread of each actor loads before it knows its settings. Every module costs each thread time and memory: what only
- * some settings need (the client of a broker, of a server, of a cluster) is loaded by those who have them.
+ * The modules that each actor's thread loads before it knows its settings. Every module costs each thread time and
+ * memory, so one that only some settings need, such as the client of a broker, must be loaded on demand.
  */
 import { readFileSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
@@ -9,7 +9,7 @@ import { type Loaded, loadedWith } from '#test/kit/actors/thread-imports.ts';
 
 const manifest = new URL('../../package.json', import.meta.url);
 const { dependencies } = JSON.parse(readFileSync(manifest, 'utf8')) as { dependencies: object };
-/** The runtime of models comes with our package, not as one of its own (packing.ts). */
+/** ONNX Runtime is copied into our package, so it is not listed as a dependency (packing.ts). */
 const known = new Set([...Object.keys(dependencies), 'onnxruntime-node']);
 
 const LIBP2P = [...known].filter((name) => /libp2p|@multiformats/.test(name));
@@ -48,7 +48,7 @@ let loaded: Loaded;
 beforeAll(async () => {
   loaded = await loadedWith([...KERNEL, LIBRARY, ...NAMES.map(moduleOf)]);
 });
-/** Of our own choice: not what they bring with them. */
+/** The direct dependencies that these modules load. Transitive ones are left out. */
 const packagesOf = (modules: readonly URL[]): readonly string[] =>
   loaded.packagesOf(modules).filter((name) => known.has(name));
 
@@ -57,7 +57,7 @@ test('beside the calls of the control plane (comlink) the kernel loads no packag
 });
 
 test('of Node itself the kernel loads no file system, whose import alone takes a millisecond', () => {
-  // Whoever reads the global clock loads the fourth as well, and pays for each look at it.
+  // The global `performance` would load node:perf_hooks as well, and costs a lookup at each use.
   const needed = ['node:async_hooks', 'node:module', 'node:path', 'node:perf_hooks', 'node:util'];
   expect(loaded.builtinsOf(KERNEL)).toEqual(needed);
 });

@@ -28,7 +28,7 @@ const evaluate = async (folder: string) => {
 test('a capture that was cut into pieces is judged as the whole one', async () => {
   const [folder, whole] = [temporaryFolder(), temporaryFolder()];
   try {
-    // Five ports a piece: none of them is a scan by itself.
+    // Each piece has five ports, too few to be a scan by itself.
     const slow = scan.slice(0, 60).map((packet, i) => ({ ...packet, timeUs: BEGAN_US + i * 5e5 }));
     for (let i = 0; i < 12; i++) {
       const piece = pcap(slow.slice(i * 5, i * 5 + 5));
@@ -84,7 +84,7 @@ test('a folder of captures gives figures by class, the same ones however often i
       { ...accused, spoofable: true, action: 'rate_limit', firstAlertS: expect.any(Number) },
     ]);
     expect(found?.hours).toBeCloseTo(3.99 / 3600, 5);
-    // Of the two incidents, which are one scan by two names, one is right.
+    // The same scan is labelled once as an attack and once as benign, so one of the two incidents is right.
     expect(report.calibration.map(({ right, n }) => [right, n])).toEqual([[0.5, 2]]);
     expect(await evaluated()).toEqual(report);
   } finally {

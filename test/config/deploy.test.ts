@@ -18,7 +18,7 @@ import { bindingsIn, FOLDER, manifestsOf, rolesIn, workloadIn } from './manifest
 
 const COMPONENTS = ['detector', 'validator', 'enforcer'] as const;
 type Component = (typeof COMPONENTS)[number];
-/** By folder; the agent for NetworkPolicies starts the topology of the enforcer with other settings. */
+/** The folders of manifests. The agent for NetworkPolicies runs the enforcer's topology with different settings. */
 const FOLDERS = ['kubernetes', 'network-policies'] as const;
 const AGENT = 'network-policies/agent.yaml';
 
@@ -181,7 +181,7 @@ test('validators listen where their Service and their NetworkPolicy let the othe
     (k) => `/dns4/validator-${k}.${spec.serviceName}.cybermesh.svc.cluster.local/tcp/${port}`,
   );
   expect(Object.values(replica.peers)).toEqual(places);
-  // None is ready without a quorum: one after the other none would be.
+  // No validator is ready without a quorum, so a sequential start would wait for the first pod for ever.
   expect(spec).toMatchObject({ replicas: 4, podManagementPolicy: 'Parallel' });
   const all = manifestsOf('kubernetes/validator.yaml');
   const service = all.find((one) => one.kind === 'Service');
@@ -314,7 +314,7 @@ test('a probe says by its exit code whether the answer was good', async () => {
   }
 });
 
-/** Of each unit: the topology that it starts, and its capabilities: to write rules with iptables and ipset, and to listen on an interface. */
+/** The topology and the capabilities of each unit. Capabilities are needed to write firewall rules and to capture packets. */
 const UNITS: { readonly [unit: string]: { readonly starts: string; readonly may: string } } = {
   'cybermesh-detector': { starts: '/opt/cybermesh/config/detector.yaml', may: 'CAP_NET_RAW' },
   'cybermesh-validator@': { starts: '/opt/cybermesh/config/validator.yaml', may: '' },
@@ -375,7 +375,7 @@ test.skipIf(programOf('systemd-analyze') === undefined)(
           timeout: PATIENCE_MS,
         });
       expect(run('verify', '--man=no', ...copies)).toBe('');
-      // Exposure of 0 (none) to 100; it exits with 1 above the threshold.
+      // systemd-analyze rates the exposure from 0 to 100, and exits with 1 above the threshold.
       for (const copy of copies) run('security', '--offline=true', '--threshold=35', copy);
     } finally {
       folder.remove();

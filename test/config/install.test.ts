@@ -1,4 +1,4 @@
-/** What npm installs on the ways that operators take. It is only asked, so nothing is downloaded. */
+/** The packages that npm installs for an operator. These are dry runs, so nothing is downloaded. */
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

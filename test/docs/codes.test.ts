@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type Page, pageAt } from './pages.ts';
 import { sourceCodes } from './source-codes.ts';
 
-/** The codes of the page: what stands in backticks in the first column of its tables. */
+/** The error codes of a page, which are the words in backticks in the first column of its tables. */
 const codesIn = ({ text }: Page): string[] =>
   [...text.matchAll(/^\| ([^|]*`[^|]*)\|/gm)].flatMap(([, cell]) =>
     [...cell!.matchAll(/`([a-z][a-z0-9-]*)`/g)].map((match) => match[1]!),

@@ -1,6 +1,6 @@
 /**
- * Every command of the documents is read by the parser that reads it on a command line. Nothing starts: the data folders
- * are taken by this test, and commands that would act on a topology get none after it has been checked.
+ * Every command in the documentation goes through the real command-line parser. Nothing starts, because this test
+ * locks the data folders, and withholds each topology from its command after validating it.
  */
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -47,11 +47,11 @@ afterAll(() => {
 });
 
 const KEY = '0'.repeat(63);
-/** Keys that a reader puts in; each is another one. */
+/** Replaces each `<key>` placeholder with a different key. */
 const filled = (words: readonly string[]): string[] =>
   words.map((word, k) => word.replace('<key>', `${KEY}${k.toString(16)}`));
 
-/** Commands of actors: the topology that they ask for is checked in full, and then they get none. */
+/** Runs an actor's command, and returns any usage or topology error. The topology is validated but withheld, so nothing is changed. */
 const runActing = async (command: Command, args: string[]): Promise<string> => {
   let said = '';
   const say = (text: string): void => {
@@ -121,10 +121,10 @@ const kubectlFault = (words: readonly string[]): string => {
   return at < 0 ? '' : fileFault(words[at + 1] ?? '');
 };
 
-/** Programs of others, of which nothing is known here. */
+/** Third-party programs, whose arguments are not checked. */
 const OTHERS = new Set(['(umask', 'python3', '../venv/bin/pip', '../venv/bin/python', 'systemctl']);
 
-/** They install the package, which test/integration/package.test.ts does by the same lines. */
+/** These commands install the package. test/integration/package.test.ts runs them. */
 const INSTALLING = new Set(['mkdir', 'tar', 'cp']);
 
 const faultOf = async ({ words, where }: ShellCommand): Promise<string> => {

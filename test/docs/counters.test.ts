@@ -1,4 +1,4 @@
-/** A counter that somebody may alert on is there before its first count, or Prometheus misses that one. */
+/** A counter that may be used in an alert must be exported as 0 from the start, or Prometheus misses its first increment. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -10,7 +10,7 @@ import { ACTORS_ROOT, actorNames } from '#runtime/topology/actors.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 import { pages } from './pages.ts';
 
-/** How the names of faults are worded. */
+/** Matches the names of counters that count faults. */
 const FAULT =
   /abandon|broken|disbelieved|diverg|drop|evict|fail|fault|late|lost|malformed|misbehav|refus|reject|stall|timeout|truncat|unavailable/;
 
@@ -24,7 +24,7 @@ const namesIn = (actor: string, call: RegExp): string[] => {
 };
 const countedBy = (actor: string): string[] => namesIn(actor, /\.(?:emit|count)\(\s*'(\w+)'/g);
 
-/** What the metrics of an actor hold when its thread has loaded it. */
+/** The counters that an actor has right after its thread has loaded it. */
 const countersAtStart = async (actor: string): Promise<string[]> => {
   const metrics = new SharedArrayBuffer(metricsBytes());
   const module = new URL(`${actor}/actor.ts`, ACTORS_ROOT).href;

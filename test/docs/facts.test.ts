@@ -1,4 +1,4 @@
-/** Facts that documents state are those of the source: routes, topics, domains, metrics, and numbers beside a setting. */
+/** The documentation agrees with the source on routes, topics, domains, metrics and the defaults of settings. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -66,7 +66,7 @@ const UNITS: { readonly [unit: string]: number } = {
 };
 const MS_PER_S = 1000;
 
-/** The cells of the table that stands below such a head. */
+/** The cells of the table with this header row. */
 const tableBelow = (file: string, head: string): string[][] => {
   const { text } = pageAt(file);
   const [, , ...rows] = text
@@ -121,7 +121,7 @@ test('metrics that documents name exist', () => {
   expect(named.map((match) => match[1]!).filter((name) => !isKnown(name))).toEqual([]);
 });
 
-/** `5 minutes (`feedback.timeoutMs`)`: a number of the text beside the setting whose default it is. */
+/** Matches a default value followed by its setting, as in "5 minutes (`feedback.timeoutMs`)". */
 const STATED = /([\d,.]+)(?:\s+([A-Za-z]+?)s?)?\s+\(`([a-z]+)\.([A-Za-z.]+)`\)/g;
 
 const defaultsOf = async (): Promise<Map<string, string>> => {
@@ -137,7 +137,7 @@ const defaultsOf = async (): Promise<Map<string, string>> => {
   return new Map(rows as [string, string][]);
 };
 
-/** In the unit of the setting, which is the end of its name. */
+/** Converts a number to the unit that the suffix of the setting's name states. */
 const inUnitOf = (setting: string, number: number, unit: string | undefined): number => {
   const factor = unit === undefined ? 1 : UNITS[unit];
   if (factor === undefined) return number;

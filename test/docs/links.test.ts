@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { ROOT } from '#test/kit/node/processes.ts';
 import { anchorsOf, linksOf, type Page, pageAt, pages } from './pages.ts';
 
-/** Why a link of the page leads nowhere; undefined for one that leads somewhere, or out of the repository. */
+/** Returns why a link is broken, or undefined if it is valid or external. */
 const brokenLink = (page: Page, target: string): string | undefined => {
   if (/^https?:/.test(target)) return undefined;
   const [file = '', anchor] = target.split('#');

@@ -17,7 +17,7 @@ type Topology = {
 const folder = temporaryFolder('cybermesh-yaml-');
 afterAll(folder.remove);
 
-/** The tree with the given lines in the place of those of their names, wherever these are; a new one comes last. */
+/** Replaces each line of the tree, at any depth, with the given line of the same name. Other given lines are ignored. */
 const replaced = (lines: readonly Line[], given: readonly Line[]): readonly Line[] => {
   const place = (line: Line): Line => {
     const other = given.find((one) => one.name === line.name);
@@ -27,7 +27,7 @@ const replaced = (lines: readonly Line[], given: readonly Line[]): readonly Line
   return lines.map(place);
 };
 
-/** The example laid over a topology that comes with the package: of one process, or for Kafka of a cluster. */
+/** Merges the example into a shipped topology: detector.yaml if it uses Kafka, and local.yaml otherwise. */
 const completed = (example: Topology): Topology => {
   const file = example.bus?.driver === 'kafka' ? 'detector.yaml' : 'local.yaml';
   const base = parse(readFileSync(path.join(ROOT, 'config', file), 'utf8')) as Topology;
@@ -36,7 +36,7 @@ const completed = (example: Topology): Topology => {
   return { ...base, ...sections, supervise: { ...base.supervise, ...supervise, children } };
 };
 
-/** Certificates and passwords of the reader are not here. */
+/** The certificate and password files that the examples name do not exist here. */
 const NOT_HERE = /cannot be read \(ENOENT\)$/;
 
 const faultsOf = async ({ text, where }: Block): Promise<string[]> => {

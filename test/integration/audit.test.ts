@@ -1,4 +1,4 @@
-/** A small node with an audit log: whatever may change something, from whichever side, is found in it. */
+/** A node's audit log records every request that can change something, whichever interface it came through. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -85,7 +85,7 @@ test.for([
   expect(found.who).not.toBe('');
 });
 
-/** Those that only look, or make files of their own and no change of a node. */
+/** Commands that do not change a node. They only read, or write files of their own. */
 const LOOKING = [
   ...['start', 'check', 'config', 'status', 'tree', 'bench', 'top', 'trace', 'inspect', 'console'],
   ...['replay', 'schema', 'version', 'help', 'explain', 'notify', 'keygen', 'genesis', 'verify'],
@@ -93,7 +93,7 @@ const LOOKING = [
 ];
 const OVER_THE_SOCKET = ['suspend', 'resume', 'restart', 'kill'];
 
-/** What each of the others is called with to change something. Nothing here can succeed but the brake. */
+/** Arguments with which each of the other commands attempts a change. Only the emergency brake can succeed here. */
 const CHANGING: { readonly [command: string]: readonly (readonly string[])[] } = {
   panic: [
     [file, '--reason', 'wrong blocks'],
@@ -146,20 +146,20 @@ test('every route that writes is in the log, used and refused', async () => {
   });
   const writing = routes.filter(({ method }) => !['GET', 'HEAD'].includes(method));
   expect(writing.length).toBeGreaterThan(4);
-  const now = await until(() => system.facts().api?.url); // it was killed above
+  const now = await until(() => system.facts().api?.url); // An earlier test has killed the API.
   url = now;
   for (const { method, url: route, access } of writing) {
     const short = route.replace('/api/v1', '');
     const to = url + short.replace(':path', 'bus');
     for (const [token, outcomes] of [
-      // Where nobody has to say who they are, a wrong token is none.
+      // A route without authentication ignores a wrong token.
       ['wrong', access === 'open' ? ['done', 'refused', 'failed'] : ['refused']],
       [TOKEN, ['done', 'failed']],
     ] as const) {
       const id = `${method}-${token.length}-${short.replaceAll(/\W/g, '.')}`;
       const headers = { authorization: `Bearer ${token}`, 'x-request-id': id };
       await fetch(to, { method, headers });
-      // It is there before the answer is: nobody has to wait for it.
+      // The entry is written before the response is sent, so there is no need to poll.
       const [found] = (await entries('--action', `${method} ${short}`, '--max', '1')).filter(
         ({ request }) => request === id,
       );

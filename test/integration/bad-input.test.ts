@@ -45,7 +45,7 @@ afterAll(async () => {
   made.remove();
 });
 
-/** Starts one more node, with ports of its own but for `sets`. */
+/** Starts another node, on unused ports unless `sets` overrides them. */
 const another = async (folder: string, sets: readonly string[], source = 'none') => {
   const ports = await ownPorts();
   const threads = [NO_SPARE, ...FEW_THREADS];
@@ -56,7 +56,7 @@ const another = async (folder: string, sets: readonly string[], source = 'none')
 const FILE_HEADER_BYTES = 24;
 const RECORD_HEADER_BYTES = 16;
 
-/** Whole packets of a libpcap file. */
+/** Counts the complete packets in a libpcap file. */
 const packetsIn = (file: Buffer): number => {
   let count = 0;
   for (let at = FILE_HEADER_BYTES; ; count++) {
@@ -66,7 +66,7 @@ const packetsIn = (file: Buffer): number => {
   }
 };
 
-/** What it says to a person: the last line. */
+/** The error message for the user, which is the last line of stderr. */
 const verdict = ({ stderr }: Finished): string => stderr.trim().split('\n').at(-1) ?? '';
 
 test('an unknown key and a wrong unit in a topology are both named at once, each with its line and column', async () => {

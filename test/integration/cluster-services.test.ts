@@ -9,7 +9,7 @@ import { freePort } from '#test/kit/machine/ports.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { hasPostgres, NEEDS_POSTGRES } from '#test/kit/servers/postgres.ts';
 
-/** A folder, and the file in it that names the process of a service for as long as that runs. */
+/** A temporary folder, and the path of a service's pid file in it. */
 const placeOf = (name: string) => {
   const folder = temporaryFolder('services-');
   const pidFile = path.join(folder.path, name);

@@ -1,6 +1,6 @@
 /**
- * The capture that an undisturbed node of one process has been through, in six processes over Kafka and PostgreSQL.
- * FAULT_SEED=n draws the moments of the faults from another seed.
+ * Runs a capture through six processes over Kafka and PostgreSQL, and compares the result with that of an
+ * undisturbed single-process node. FAULT_SEED=n changes the timing of the faults.
  */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
@@ -32,16 +32,16 @@ import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const canRun = kafkaNeeds() === '' && hasPostgres;
 const SEED = Number(process.env.FAULT_SEED ?? 1);
-/** Longer than a process is waited for: who waits in vain says for what, and what the processes said. */
+/** This exceeds the timeouts of the individual waits, whose errors say what was awaited and what the processes printed. */
 const RUN_MS = 900_000;
-/** Anomalies a second, published and taken, so that the faults come in the middle. */
+/** Anomalies per second. The rate is limited so that the faults occur while anomalies are still flowing. */
 const PACE = 4;
 const PACED = `detection.signer.config.perSecondMax=${PACE}`;
-/** On a busy machine an engine that is late abstains, and the anomaly says so: another content. */
+/** On a busy machine an engine could miss the default deadline and abstain, which would change the anomaly's content. */
 const PATIENT = 'detection.ensemble.config.deadlineMs=600000';
-/** An anomaly comes with its evidence. */
+/** Each anomaly takes two transactions, one of them for its evidence. */
 const TRANSACTIONS = 2 * PACE;
-/** What piles up during an outage is not committed at once after it. */
+/** Limits the intake, so that the backlog of an outage is not committed all at once. */
 const INTAKE = VALIDATORS.flatMap((name) =>
   ['admissionsPerSecondMax', 'poolTransactionsMax'].map(
     (setting) => `${name}.validator.ingest.config.${setting}=${TRANSACTIONS}`,
@@ -88,7 +88,7 @@ const start = async (): Promise<ClusterRun> => {
   return run;
 };
 
-/** Kills services and processes at the moments of the seed, until all of the capture is agreed on. */
+/** Kills services and processes at seeded random times, until all anomalies of the capture are committed. */
 const disturb = async (run: ClusterRun): Promise<void> => {
   const told: string[] = [];
   const beganMs = performance.now();
@@ -108,7 +108,7 @@ const disturb = async (run: ClusterRun): Promise<void> => {
   }
 };
 
-/** The end of every run, whatever befell it: these anomalies and no others, each of them once. */
+/** Checks that a run has committed exactly these anomalies, each of them once. */
 const areSound = (traces: Traces, contents: readonly string[]): void => {
   const { facts, sql, policies, acks } = traces;
   expect(traces.contents).toEqual(contents);
@@ -119,7 +119,7 @@ const areSound = (traces: Traces, contents: readonly string[]): void => {
   expect(traces.sqlAcks).toEqual(policies);
 };
 
-/** One anomaly after the other, each when the one before is committed, until `work` is over: their content hashes. */
+/** Submits anomalies one at a time until `work` ends, waiting for each commit. Returns their content hashes. */
 const agreeDuring = async (run: ClusterRun, work: Promise<unknown>): Promise<string[]> => {
   let isOver = false;
   const over = work.finally(() => {
@@ -174,7 +174,7 @@ test.skipIf(!canRun)(
     expect(run.running.output()).not.toContain('SQL holds another');
     const traces = await tracesOf(run);
     areSound(traces, [...calm.expected, ...meanwhile].toSorted());
-    // A detector that died between publishing and noting it publishes again, and validators say so of what they have.
+    // A detector that dies before it has recorded a publication repeats it, and validators reject the copy.
     const copies = new Set(['duplicate', 'replayed']);
     expect(traces.letters.filter(({ code }) => !copies.has(code))).toEqual([]);
   },

@@ -11,15 +11,15 @@ import {
   temporaryFolder,
 } from '#test/kit/node/processes.ts';
 
-/** The system's Node where it is an older one, as for somebody who has just cloned; else ours. */
+/** The system's Node if it is older than ours, as it may be after a fresh clone, and otherwise ours. */
 const anyNode = olderNode() ?? NODE;
 const hasScript = hasPrograms('script');
 
 const made = temporaryFolder();
-/** The node on a terminal. A test that fails leaves it running, and it would run on when the tests are over. */
+/** The node that runs on a terminal. It is kept here so that it can be stopped after a failed test. */
 let onTerminal: Running | undefined;
 afterAll(async () => {
-  onTerminal?.signal('SIGKILL'); // of `script`: the node hears that its terminal is gone
+  onTerminal?.signal('SIGKILL'); // This kills `script`, so the node's terminal hangs up.
   await onTerminal?.done;
   made.remove();
 });
@@ -31,7 +31,7 @@ const startLine = async (): Promise<string[]> => {
   return ['start', 'config/local.yaml', ...sets];
 };
 
-/** The row under the names of the stages: all but `rejected` above zero. */
+/** Matches the row of counts below the stage names when all but `rejected` are above zero. */
 const EVERY_STAGE = /acked\s+(?:[1-9][\d,]*\s+){5}[\d,]+\s+(?:[1-9][\d,]*\s+){3}[1-9]/;
 
 test.skipIf(!hasScript)(
@@ -46,7 +46,7 @@ test.skipIf(!hasScript)(
     expect(run.output()).not.toMatch(/[Ww]arning/);
     run.type('\u0003');
     const done = await run.done;
-    // On a slow machine its new database is still being made: that must neither hold nor kill the process.
+    // On a slow machine the database is still being created, which must neither block the stop nor crash the process.
     expect(done.code, lastWords(done.stdout)).toBe(0);
     expect(done.stdout).toContain('stopped: SIGINT');
   },

@@ -29,18 +29,18 @@ const THREE = ['v1', 'v2', 'v3'] as const;
 const EVIDENCE_BYTES = 250 * 1024;
 const FILES = 5;
 const FILE_TX = 14;
-/** Megabytes go through every layer: on a machine that is full this takes minutes. */
+/** Megabytes pass through every layer, which takes minutes on a busy machine. */
 const LARGE_MS = 400_000;
 
 let dataDir = '';
 const running = new Map<ValidatorName, TestSystem>();
-/** In front of each validator, all the while. */
+/** Each validator is reached through a proxy, which outlives its restarts. */
 const proxies = new Map<ValidatorName, TcpProxy>();
 let listen: Places;
 let dial: Places;
 let settings: ReturnType<typeof prepareValidators>;
 
-/** One committee for all tests: each leaves it as it was, four that run and agree. */
+/** All tests share one committee. Each test must leave the four validators running and in agreement. */
 beforeAll(async () => {
   dataDir = mkdtempSync(join(tmpdir(), 'cybermesh-consensus-'));
   listen = await freePlaces();
@@ -92,7 +92,7 @@ const views = async (name: ValidatorName): Promise<number> => {
   return replica?.gauges.consensus_view ?? 0;
 };
 
-/** More than the largest block holds. */
+/** Submits more evidence than fits into the largest block. */
 const leaveEvidence = (names: readonly ValidatorName[]): void => {
   const tsMs = Date.now();
   const seen = 'x'.repeat(EVIDENCE_BYTES);
@@ -123,7 +123,7 @@ const root = (name: ValidatorName) => headersOf(name).at(-1)?.stateRoot ?? 'gene
 const committedAt = (name: ValidatorName): number =>
   headersOf(name).reduce((sum, { txCount }) => sum + txCount, 0);
 
-/** Each of them has committed every transaction that was made so far: their common state root. */
+/** Waits until these validators have committed every transaction so far, and returns their common state root. */
 const settled = async (of: readonly ValidatorName[] = VALIDATORS): Promise<string> => {
   const hasAll = (name: ValidatorName): boolean => committedAt(name) >= counter;
   await until(() => of.every(hasAll) && new Set(of.map(root)).size === 1, LARGE_MS, 100);
@@ -152,7 +152,8 @@ test('validators meet over libp2p only: cut between them, commits stop, and go o
   expect(VALIDATORS.map(root)).toEqual([last, last, last, last]);
   for (const proxy of proxies.values()) proxy.heal();
   expect(await settled()).not.toBe(last);
-  // One of them may have dialled all others. Two whom nobody has dialled would not have met.
+  // One proxy is unused if its validator dialled all the others. Two unused ones would mean that a pair has not
+  // connected through them.
   const unused = () => [...proxies.values()].filter((proxy) => proxy.carried() === 0);
   await expect.poll(() => unused().length).toBeLessThanOrEqual(1);
 });
@@ -175,7 +176,7 @@ test('one of four stopped: commits go on; two: nothing commits, nothing forks; b
   }
   await halt('v3');
   const before = counter;
-  // The first leader who has a quorum again finds all of it at once.
+  // The evidence piles up, so the first leader that has a quorum again proposes a full block.
   leaveEvidence(THREE);
   await pause(3000);
   // An empty block for which v3 had voted may still have become final, so the roots may have moved.

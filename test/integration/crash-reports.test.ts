@@ -19,7 +19,7 @@ test('reports of actors that fall in the midst of their work are replayed into t
   const set = [LITTLE_TRAFFIC, ...ONE_DETECTION_THREAD];
   const node = await startLocal(dataDir, set, { instead, hasSql: false });
   try {
-    // Four replicas, four executors, one agent.
+    // Reports are expected from four replicas, four executors and one agent.
     const folder = crashFolder(dataDir);
     const names = (): string[] =>
       (existsSync(folder) ? readdirSync(folder) : []).filter((name) => name.endsWith('.json'));

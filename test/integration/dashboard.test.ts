@@ -1,4 +1,4 @@
-/** The dashboard of a running node, as a person meets it in a browser. */
+/** The dashboard of a running node, tested in a browser. */
 import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Browser, Page } from 'playwright-core';
@@ -33,7 +33,7 @@ beforeAll(async () => {
     ...ONE_DETECTION_THREAD,
     LITTLE_TRAFFIC,
     `api.config.operatorTokenFile=${tokenFile}`,
-    // What comes after the first one waits for a person.
+    // Every policy after the first waits for an operator's approval.
     'enforcer.config.activeMax=1',
     'detection.telemetry.config.source.attackPauseS=5',
   ]);
@@ -57,7 +57,7 @@ test.skipIf(!hasBrowser)(
   'an attack appears on the open page, and one click away are its reasons and its proof (needs chromium)',
   async () => {
     await page.goto(at('/'));
-    // Until it is built another page stands in for it.
+    // A placeholder page is served until the dashboard has been built.
     await page.getByRole('navigation').waitFor();
     await page.evaluate('window.isTheSame = true');
     const said = (): Promise<string | null> => page.locator('h1').textContent();
@@ -170,7 +170,7 @@ test.skipIf(!hasBrowser)(
   async () => {
     await page.goto(at(incident));
     const policy = page.getByRole('region', { name: /^(?:Drop|Limit|Reject) / });
-    // One that the agent holds back is refused: the same order under another name.
+    // If the agent is holding the policy back, the button for the same action is labelled "Refuse".
     const name = /^(?:Take back the block|Refuse)$/;
     await policy.getByRole('button', { name }).click();
     await page.getByLabel('Reason, for the record').fill('that is our own scanner');
@@ -248,7 +248,7 @@ test.skipIf(!hasBrowser)(
   async () => {
     // What the node has refused, or did not know yet, is no fault of the page.
     expect(faults.filter((text) => !/status of (?:400|401|403|404|503)/.test(text))).toEqual([]);
-    // A browser that has been nowhere else yet: the code of other pages cannot come any more.
+    // This tab has not loaded the scripts of the other pages, and cannot load them once the node has stopped.
     const first = await browser.newPage();
     first.setDefaultTimeout(PATIENCE_MS);
     await first.goto(at('/'));
@@ -257,9 +257,9 @@ test.skipIf(!hasBrowser)(
     await page.getByText(/The node has not answered since/).waitFor();
     await first.getByRole('link', { name: 'Committee' }).click();
     await first.getByText('This page could not be shown.').waitFor();
-    // The way to the others is still there.
+    // The navigation is still shown.
     expect(await first.getByRole('link', { name: 'Now' }).isVisible()).toBe(true);
-    // And everything comes back by itself.
+    // The page recovers without a reload when the node is back.
     await page.evaluate('window.isTheSame = true');
     const port = `api.config.port=${node.apiPort}`;
     node = await startLocal(dataDir, [...FEW_THREADS, ...sourceSet('none'), port], {

@@ -1,4 +1,4 @@
-/** Decisions by hand on a running node, from the command line to the firewall and back. */
+/** Manual decisions on a running node, from the command line to the firewall and back. */
 import { chmodSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -20,7 +20,7 @@ import { type OperatedNode, operatedNode } from '#test/kit/node/operated-node.ts
 import { cybermesh, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
-/** A machine that is busy with something else makes nobody fail. */
+/** The waits are long, so that the tests also pass on a busy machine. */
 const WAIT: { readonly [verb: string]: readonly string[] } = {
   list: [],
   add: ['--wait', '2m'],
@@ -33,7 +33,7 @@ const hasNft = isRoot && hasPrograms('ip', 'nft');
 const TOKEN = 'x'.repeat(40);
 
 const folder = temporaryFolder('cybermesh-decisions-');
-/** The firewall is that of a network namespace, where there can be one. */
+/** A network namespace provides a real firewall, if this machine can create one. */
 let space: Namespace | undefined;
 let node: OperatedNode;
 beforeAll(async () => {
@@ -41,10 +41,10 @@ beforeAll(async () => {
   writeFileSync(token, TOKEN, { mode: 0o600 });
   space = hasNft ? new Namespace(`cm${process.pid}-decide`) : undefined;
   node = await operatedNode(path.join(folder.path, 'data'), [
-    // Two policies in force are as much as its agent takes without asking.
+    // The agent enforces at most two policies without approval.
     'enforcer.config.activeMax=2',
     `api.operatorTokenFile=${token}`,
-    // An order waits for its answers as long as a request may take.
+    // The request timeout also limits how long an operator's order waits for its answers.
     'api.requestMs=120000',
     ...(space === undefined
       ? []
@@ -81,7 +81,7 @@ test('a decision is added, listed, acknowledged, proven by the API, deleted and 
   expect(one!.acks).toMatchObject([{ agent: 'agent-1', result: 'applied' }]);
   const listed = await decided<Listed>('list');
   expect(listed.policies).toMatchObject([{ id: one!.policyId, status: 'applied' }]);
-  // The API answers from a validator, which may lie a block behind the agent.
+  // The API reads from a validator, which may be a block behind the agent.
   const shown = await until(
     async () => {
       const response = await fetch(`${node.api}/policies/${one!.policyId}`);
@@ -160,7 +160,7 @@ test('what only the chain can refuse comes back with its code', async () => {
   const { view } = loaded.value;
   const [bus, operator] = [await commandBus(view, () => {}), operatorOf(view, 'operator.pem')];
   if (!bus.ok || !operator.ok) throw new Error('no bus or no operator');
-  // As somebody who did not look first, or whom another operator has outrun.
+  // The policy does not exist, as when another operator has just removed it.
   const stamp = { ...freshStamp(), policyId: 'op-of-nobody', ttlS: 60 };
   const rule = removal({ ips: ['198.51.100.30'] }, stamp);
   if (!rule.ok) throw new Error(rule.error);
@@ -257,7 +257,7 @@ test('without a running node an order on an embedded bus is refused with what to
   expect([done.code, done.err]).toEqual([1, expect.stringMatching(/no node runs .*start it/)]);
 });
 
-/** An allow takes out what blocks the address and keeps others from it, until it is taken back. */
+/** Checks that an allow decision lifts the blocks on an address and prevents new ones, until it is deleted. */
 const letThrough = async (ruleset: () => string): Promise<void> => {
   const address = '198.51.100.40';
   const block = ['add', '--cidr', '198.51.100.32/28'] as const;

@@ -1,6 +1,6 @@
 /**
- * Exporters that others wrote tell of a capture. What is read of their packets is what was in the capture, and what the collector
- * nfdump reads in them.
+ * Third-party exporters export the flows of a capture. What we decode must match both the capture and the output
+ * of the nfdump collector.
  */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -32,16 +32,16 @@ import { make, scenarioNamed } from '#test/lab/scenarios.ts';
 type Total = {
   packets: number;
   bytes: number;
-  /** Softflowd counts what fills short frames of Ethernet up, where the capture has it. */
+  /** softflowd also counts the padding of short Ethernet frames, if the capture contains it. */
   padding: number;
 };
-/** Of each direction of each conversation. */
+/** The totals for each direction of each conversation. */
 type Totals = Map<string, Total>;
 
 const FRAME_CONTENT_MIN = 46;
 
 const add = (totals: Totals, key: string, packets: number, bytes: number, padding = 0): void => {
-  // Softflowd tells of tunnels, and not of what is in them: that is ICMP in these captures.
+  // Only TCP and UDP are compared. softflowd reports tunnels instead of their contents, which are ICMP in these captures.
   if (!/^(6|17) /.test(key)) return;
   const known = totals.get(key) ?? { packets: 0, bytes: 0, padding: 0 };
   known.packets += packets;
@@ -81,10 +81,10 @@ const inRecords = (records: readonly FlowRecord[]): Totals => {
   return totals;
 };
 
-/** How an exporter counts: bytes for each frame beside its packet, and how often it counts a packet. */
+/** How many link-layer bytes an exporter adds to each packet, and how many times it counts a packet. */
 type Counting = { readonly linkBytes?: number; readonly times?: number };
 
-/** Conversations of which other figures were told than the capture has. */
+/** The conversations whose exported totals differ from those of the capture. */
 const differences = (
   told: Totals,
   seen: Totals,
@@ -93,7 +93,7 @@ const differences = (
 ): readonly string[] =>
   [...new Set([...told.keys(), ...seen.keys()])].filter((key) => {
     const [one, other] = [told.get(key), seen.get(key)];
-    // Version 5 knows no IPv6.
+    // NetFlow v5 does not support IPv6.
     if (one === undefined) return form !== 'NetFlow v5' || !key.includes('::');
     if (other === undefined || one.packets !== times * other.packets) return true;
     const bytes = one.bytes / times - linkBytes * other.packets;
@@ -105,7 +105,7 @@ afterAll(folder.remove);
 
 type Heard = ReturnType<typeof reader> & { readonly packets: Uint8Array[] };
 
-/** Lets the program tell of a file in these forms, until `stop`. */
+/** Has the program export a capture in these formats, and collects the records until `stop` is called. */
 const listenTo = async (program: ExporterProgram, file: string, forms: readonly string[]) => {
   const own = temporaryFolder('cybermesh-exporter-');
   const heard = new Map<string, Heard>();
@@ -133,7 +133,7 @@ const listenTo = async (program: ExporterProgram, file: string, forms: readonly 
 
 const LOOK_MS = 100;
 
-/** Waits until all of the capture has been told, or a fault has been counted. */
+/** Waits until the whole capture has been exported, or an error has been counted. */
 const expectWhole = async (
   { flows, packets, counters }: Heard,
   seen: Totals,
@@ -150,7 +150,7 @@ const expectWhole = async (
   expect(missing()).toEqual([]);
 };
 
-/** More than fit one packet of sFlow: pmacct never sends its last one. */
+/** pmacct never sends its last sFlow datagram, so the capture ends with more pings than fit into one. */
 const PINGS = 32;
 
 /** Ordinary traffic and two scans, of IPv4 and IPv6, that have just ended; then some pings, which are not compared. */
@@ -179,11 +179,11 @@ const labCapture = (): string => {
 
 const COUNTING: { readonly [exporter: string]: Counting } = {
   'Open vSwitch, NetFlow v5': { linkBytes: 14 },
-  // Where a packet comes in, and where it leaves.
+  // Each packet is counted at ingress and again at egress.
   'Open vSwitch, IPFIX': { times: 2 },
 };
 
-/** nfdump 1.7.1 does not turn a record of which all went backward, and takes the totals of a whole switch for those of a flow. */
+/** nfdump 1.7.1 does not reverse a biflow that has only reverse traffic, and mistakes the totals of a switch for those of a flow. */
 const MISREAD = ['softflowd, IPFIX of both directions', 'Open vSwitch, IPFIX'];
 
 type Row = readonly (number | string)[];
@@ -195,7 +195,10 @@ const linesOf = (rows: readonly Row[]): readonly string[] =>
     .map((row) => row.join(' '))
     .sort();
 
-/** Of a sample nfdump tells the bytes of its frame and when it has come. It does not know the microseconds of pmacct. */
+/**
+ * The fields that can be compared. For an sFlow sample nfdump reports the frame size and the arrival time, and it
+ * cannot read pmacct's microsecond timestamps.
+ */
 const comparedOf = (form: string, bytes: number, timesMs: readonly number[]): readonly number[] => {
   if (form === 'sFlow') return [];
   return form.endsWith('microseconds') ? [bytes] : [bytes, ...timesMs];
@@ -205,7 +208,7 @@ const dumpedRow = (record: Dumped, form: string): Row => {
   const source = `${record.src4_addr ?? record.src6_addr}:${record.src_port}`;
   const target = `${record.dst4_addr ?? record.dst6_addr}:${record.dst_port}`;
   const bits = (record.tcp_flags ?? '.').replace(/[^.]/g, '1').replaceAll('.', '0');
-  // It has the two times of softflowd's IPFIX in the wrong order.
+  // nfdump swaps the start and end times of softflowd's IPFIX records.
   const times = [record.first, record.last].map((time) => Date.parse(`${time}Z`)).sort();
   const rest = comparedOf(form, record.in_bytes, times);
   return [

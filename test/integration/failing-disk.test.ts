@@ -1,4 +1,4 @@
-/** What writes to a disk that becomes read-only while it is open: named with the remedy, nothing lost, nothing half. */
+/** A disk becomes read-only while stores are open on it. The error names the remedy, and no data is lost or partly written. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -36,7 +36,7 @@ describe.skipIf(!canFailDisk)(
     afterEach(() => disk.remove());
     const at = (name: string): string => path.join(disk.path, name);
 
-    /** What is said of `file`; its actor is started again for as long as it takes, as on a full disk. */
+    /** The expected error for the file `name`. As with a full disk, this error restarts an actor without limit. */
     const refusal = (name: string) =>
       expect.objectContaining({
         name: 'DiskReadOnlyError',
@@ -83,7 +83,7 @@ describe.skipIf(!canFailDisk)(
     test('a validator whose vote cannot be written has not voted, and votes again on the mended disk', async () => {
       const open = () => openReplicaStore(at('safety.sqlite'), crypto);
       const store = open();
-      store.load(); // as a validator does before it votes: it marks the folder as its own
+      store.load(); // A validator loads the store before it votes, which marks the folder as its own.
       store.write(safetyRecordOf(1), []);
       disk.fail();
       expect(await thrownBy(() => store.write(safetyRecordOf(2), []))).toEqual(
@@ -143,7 +143,7 @@ describe.skipIf(!canFailDisk)(
         error: expect.stringMatching(/its disk is read-only: .*repair or remount it/),
       });
       disk.repair();
-      // A process with the number of one that has died, and another birth.
+      // A different start time makes the lock look like that of a dead process whose pid has been reused.
       const held = JSON.parse(readFileSync(at('node.lock'), 'utf8')) as object;
       writeFileSync(at('node.lock'), JSON.stringify({ ...held, bornAt: '1' }));
       lockOf().release();
@@ -184,7 +184,7 @@ describe.skipIf(!canFailDisk)(
         kind: 'unavailable',
         reason: expect.stringMatching(/embedded database: .*disk is read-only.*repair/i),
       };
-      // One after the other: a single transaction finds room in the files that are there.
+      // Each block gets its own transaction, because a single transaction would fit into the existing files.
       const project = async () => {
         for (let height = 3; height <= 24; height++) {
           await first.commands.project(chain.read(height, 1));

@@ -26,14 +26,14 @@ const sourceOf = (table: string, settings: object = {}) => ({
   ...{ kind: 'postgres', url: server.url, table, pollMs: 0, ...settings },
 });
 
-/** Numbers of the rows of a batch, from 1 in the order of the key. */
+/** The numbers of a batch's rows, counted from 1 in key order. */
 const numbersOf = ({ batch }: ReadBatch): number[] => {
   if (batch.shape !== 'rows') return [];
   const view = new DataView(batch.columns.buffer, batch.columns.byteOffset);
   return Array.from({ length: batch.count }, (_, row) => FLOW.get.originNumber(view, row));
 };
 
-/** Reads what there is; closes it. */
+/** Reads all available rows, and closes the reader. */
 const readAll = async (source: object, dataDir = folder) => {
   const reader = await telemetryReader(dataDir, source);
   const numbers: number[] = [];
@@ -47,7 +47,7 @@ const readAll = async (source: object, dataDir = folder) => {
 
 type Line = { from?: number; to?: number; sha?: string; settled?: boolean; end?: boolean };
 
-/** One run of a reading process, killed with kill -9 after so many batches (0: never). */
+/** Runs a reader process, and kills it with SIGKILL after `killAfter` batches, or never if that is 0. */
 const run = async (segmentRows: number, killAfter: number): Promise<readonly Line[]> => {
   const args = [PROCESS, folder, server.url, 'flows', String(segmentRows)];
   const child = spawn(process.execPath, [...BUNDLED, ...args], {
@@ -159,7 +159,7 @@ describe.skipIf(!hasPostgres)(`a table of flows ${NEEDS_POSTGRES}`, () => {
     const url = new URL(server.url);
     url.username = 'reading';
     url.password = 'r';
-    // Small pages: the table has many left when its name changes.
+    // The pages are small, so that many are still unread when the table is renamed.
     const reader = await telemetryReader(folder, sourceOf('flows', { url: url.href, batch: 200 }));
     const isSaid = (words: RegExp) => expect.poll(() => reader.log.join('\n')).toMatch(words);
     const disturb = async (): Promise<void> => {
@@ -182,7 +182,7 @@ describe.skipIf(!hasPostgres)(`a table of flows ${NEEDS_POSTGRES}`, () => {
     expect(numbers.every((number, at) => number === at + 1)).toBe(true);
   });
 
-  /** A role of its own that may read a table of its own with so many rows. */
+  /** Creates a table with `rows` rows, and a role that may read it. */
   const giveTable = async (name: string, rows: number): Promise<void> => {
     await server.execute(`CREATE ROLE ${name} LOGIN PASSWORD 'right'`);
     await server.execute(`GRANT USAGE ON SCHEMA public TO ${name}`);

@@ -1,4 +1,4 @@
-/** The disk of somebody else is full: the database's, the broker's. It is said, waited for, and nothing is lost. */
+/** When the disk of the database or the broker is full, the node reports it, waits, and loses nothing. */
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { openDatabase } from '#actors/persistence/database.ts';

@@ -1,4 +1,4 @@
-/** Each of the disks' users alone on a disk that fills: nothing lost, nothing doubled, nothing half. */
+/** Each store is tested alone on a disk that fills up. No data may be lost, duplicated or partly written. */
 import { closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -23,7 +23,7 @@ const SMALL_BYTES = 2 << 20;
 const PANICKING = path.join(ROOT, 'test/integration/fixtures/panicking-database.ts');
 const MESSAGE = { topic: 'a', key: 'k', headers: {} } as const;
 
-/** Repeats `work` until the disk refuses it; how often it went well. */
+/** Repeats `work` until the disk is full, and returns how often it succeeded. */
 const untilFull = async (work: (n: number) => unknown): Promise<number> => {
   for (let n = 0; ; n++) {
     try {
@@ -89,7 +89,7 @@ describe.skipIf(!canMount)(`what writes to a full disk ${NEEDS_ROOT}`, () => {
   test('a validator whose vote has no room has not voted: the record before it is the one that counts', async () => {
     const file = at('safety.sqlite');
     const store = openReplicaStore(file, crypto);
-    store.load(); // as a validator does before it votes: it marks the folder as its own
+    store.load(); // A validator loads the store before it votes, which marks the folder as its own.
     const kept = await untilFull((n) => store.write(safetyRecordOf(n + 1), []));
     expect(kept).toBeGreaterThan(0);
     store.close();

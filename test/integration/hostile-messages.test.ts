@@ -42,7 +42,7 @@ const keyOf = (name: string): KeyPair => readPrivateKey(path.join(dataDir, 'keys
 const stranger = keyPairFromSeed(new Uint8Array(32).fill(99));
 
 let parcels = 0;
-/** Puts bytes on the bus, in the order of the calls for each key; resolves with what the bus said. */
+/** Publishes bytes on the bus, in call order for each key, and resolves to the outcome. */
 const publish = async (topic: string, value: Uint8Array, key = 'intruder'): Promise<string> => {
   const name = `${String(parcels++).padStart(6, '0')}.json`;
   const file = path.join(dataDir, 'intruder', name);
@@ -60,7 +60,7 @@ const detected = (key: KeyPair, tsMs = Date.now(), over: object = {}): AnomalyEv
   return anomalyOf({ ...source, ...over }, { key, tsMs, counter });
 };
 
-/** Which code each validator gave these bytes, where it put them into the dead letters. */
+/** The error code from each validator that has sent these bytes to the dead-letter topic. */
 const codesOf = (bytes: Uint8Array): readonly string[] =>
   topicOf(dataDir, TOPICS.dlq)
     .filter(({ value }) => equal(value, bytes))
@@ -89,7 +89,7 @@ test('of what is published to the detectors’ topic the good is committed, and 
   const good = [detected(detector), detected(detector), detected(detector)];
   const goodBytes = good.map(encodeAnomaly);
   const bad = hostile(detector);
-  // Used again with another content, and with the same one at another place.
+  // One nonce is reused with different content, and one message is replayed at another offset.
   const tsMs = Date.now();
   const [one, two] = [1, 2].map((flows) =>
     anomalyOf({ src_ip: '198.51.100.200', flows }, { key: detector, tsMs, counter: 1000 }),
@@ -187,7 +187,7 @@ test('a policy with a broken, a foreign or an old proof, or of a stranger, is re
   const ruleHash = crypto.sha256(ruleData);
   await send({ policyId: 'policy-1', ruleData, ruleHash, commitProof: honest.bytes });
 
-  // What was true once: the first update again, after the removal, as somebody has kept it.
+  // The first update, which was valid once, is replayed after the policy's removal.
   await committedPolicy('policy-a', 'remove');
   await send({});
   await committedPolicy('policy-b', 'drop');
@@ -196,7 +196,7 @@ test('a policy with a broken, a foreign or an old proof, or of a stranger, is re
     'policy-another': ['proof-policy-key'],
     'policy-stranger': ['unknown-producer'],
     'policy-1': ['proof-chain'],
-    // In force, removed, and the old word again.
+    // These answer the policy, its removal and the replayed update.
     'policy-a': ['applied', 'applied', 'proof-old'],
     'policy-b': ['applied'],
   };
@@ -220,7 +220,7 @@ test('a policy is removed by the fresh word of an operator and by nothing else, 
     counter += 1;
     const target = { ips: ['198.51.100.77'] };
     const rule = { policy_id: 'policy-c', action: 'remove', target, ...over } as const;
-    // Content of its own: else the later ones would be known.
+    // Each request has unique content, or the later ones would count as duplicates.
     const audit = { evidence_refs: [`request-${counter}`] };
     return encodePolicyEvent(
       policyOf({ ...rule, audit }, { key, tsMs: Date.now(), counter, ...stamp }),
@@ -252,7 +252,7 @@ test('a policy is removed by the fresh word of an operator and by nothing else, 
 
   expect(await publish(TOPICS.policy, signed)).toBe('ok');
   await until(() => answersTo('policy-c').length === 2, PATIENCE_MS, 100);
-  // The same bytes elsewhere are a replay.
+  // The same bytes at another offset are a replay.
   expect(await publish(TOPICS.policy, signed)).toBe('ok');
   await until(() => codesOf(signed).length > 0, PATIENCE_MS, 100);
   expect(codesOf(signed)[0]).toBe('replayed');

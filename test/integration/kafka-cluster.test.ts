@@ -1,4 +1,4 @@
-/** Three real brokers: copies, leaders that move when one dies, too few of them, and two nodes of one group. */
+/** Three real brokers test replication, leader failover, too few in-sync replicas, and two nodes in one consumer group. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Kafka as Client } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -25,7 +25,7 @@ const message = (topic: string, key: string, text: string) => ({
   value: new TextEncoder().encode(text),
 });
 
-/** Publishes as our actors do: again after `unavailable`, until it is there. */
+/** Publishes a message and retries after `unavailable`, as our actors do. */
 const insist = async (bus: KafkaBus, one: ReturnType<typeof message>): Promise<void> => {
   const untilMs = Date.now() + PATIENCE_MS;
   for (;;) {
@@ -38,7 +38,7 @@ const insist = async (bus: KafkaBus, one: ReturnType<typeof message>): Promise<v
   }
 };
 
-/** Reads on from the beginning or the mark until there are `count` records, committing as it goes. */
+/** Reads and commits `count` records, from the group's committed offsets or else from the beginning. */
 const reading = async (bus: KafkaBus, topic: string, group: string, count: number) => {
   const records: BusRecord[] = [];
   let positions: readonly number[] = [];
@@ -63,7 +63,7 @@ describe.skipIf(kafkaNeeds() !== '')(
   `Kafka ${version}, three brokers (needs java, mvn and openssl)`,
   () => {
     let cluster: KafkaCluster;
-    /** Nobody listens there: the first address of every list. */
+    /** An address at which nothing listens. It comes first in every list of brokers. */
     let nobody: string;
     beforeAll(async () => {
       cluster = await startCluster(version);
@@ -153,7 +153,7 @@ describe.skipIf(kafkaNeeds() !== '')(
       await Promise.all(
         all('after').flatMap((one, part) => (part === lost ? [] : insist(bus, one))),
       );
-      // Another one begins without a mark, while nobody knows where that partition begins.
+      // A second consumer starts without committed offsets, while the first offset of the leaderless partition is unknown.
       const late = await open(['alone'], create);
       const seen = await reading(late, 'alone', 'g', 2 * others.length);
       expect(seen.map((one) => `${one.key} ${textOf(one)}`).toSorted()).toEqual(
@@ -190,17 +190,17 @@ describe.skipIf(kafkaNeeds() !== '')(
       await heir.close();
     });
 
-    // Each start of a broker takes seconds of a processor, so the last test goes on where the one before has left the cluster.
+    // Starting a broker takes seconds of processor time, so the last test continues with the cluster that the previous one left.
     describe('that lose one broker after the other', () => {
       let few: KafkaBus;
       let dead: ClusterNode;
       beforeAll(async () => {
         few = await open(['few']);
-        // A broker that has just come back may not have followed yet: without it nobody could lead.
+        // A restarted broker cannot become a leader until its replicas are in sync.
         await until(async () => (await inSync('few')).every((copies) => copies === 3));
         await insist(few, message('few', 'k', 'before'));
-        // That a record is confirmed the followers hear with the next one; one that has not heard it
-        // and is left alone shows the record to nobody, since alone it may confirm nothing.
+        // Followers learn the high watermark with the next record. Without this one, the last surviving broker
+        // could hide `before` from consumers, because it cannot advance the watermark alone.
         await insist(few, message('few', 'k', 'more'));
       });
 
@@ -241,7 +241,7 @@ describe.skipIf(kafkaNeeds() !== '')(
         await until(isSaid, PATIENCE_MS, 50);
         const said = few.said.find(({ text }) => /NOT_ENOUGH/.test(text))!;
         expect(said.fields!.remedy).toMatch(/bring the missing brokers back/);
-        // What was confirmed is still there to be read, and nothing of the rest is.
+        // The acknowledged record can still be read.
         expect((await reading(few, 'few', 'early', 1)).map(textOf)[0]).toBe('before');
         await dead.start();
         await after;
@@ -251,7 +251,7 @@ describe.skipIf(kafkaNeeds() !== '')(
           'after',
         ]);
         expect(await few.fetch('few', 'late', [], 10)).toMatchObject({ records: [] });
-        // Reading went well all the while, which is no news of publishing.
+        // Fetches succeeded throughout, which must not be logged as a recovery of publishing.
         const news = few.said.filter(({ text }) => /^publishing to few works/.test(text));
         expect(news).toHaveLength(1);
         await few.close();

@@ -1,4 +1,4 @@
-/** What one real broker cannot show: leaders that move, nodes that go and come, late answers. */
+/** Faults that a single real broker cannot produce: leader changes, brokers that leave and return, and late responses. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -51,8 +51,8 @@ describe.skipIf(mockNeeds() !== '')(
       });
 
     /**
-     * Every leader moves each 300 ms. In between a partition has no leader for 700 ms, or a node is down for as long, or late
-     * by 400 ms.
+     * Moves every leader in rounds that are 300 ms apart. In between, a partition has no leader for 700 ms, a
+     * broker is down for 700 ms, or a broker responds 400 ms late.
      */
     const disturb = async (isOver: () => boolean): Promise<void> => {
       for (let round = 0; !isOver(); round++) {
@@ -106,7 +106,7 @@ describe.skipIf(mockNeeds() !== '')(
             for (const { key, value } of page.records) {
               const n = Number(new TextDecoder().decode(value).split(':')[1]);
               const own = seen.get(key) ?? [];
-              // The mock does not recognise repeats, a real broker does: only first sights count here.
+              // Unlike a real broker, the mock does not deduplicate retries, so only the first occurrence counts.
               if (!own.includes(n)) {
                 seen.set(key, [...own, n]);
                 missing--;

@@ -66,7 +66,7 @@ describe.skipIf(mockNeeds() !== '')('a topic of flows (needs gcc and librdkafka-
     expect(new Set(sent.map(({ outcome }) => outcome))).toEqual(new Set(['ok']));
     const folder = temporaryFolder('cybermesh-flows-');
     const judged: number[] = [];
-    /** One life of the detector, which judges so many flows; its newest batch is in flight at its end. */
+    /** Runs the detector until it has judged `count` flows. Its newest batch is still in flight when it stops. */
     const live = async (count: number): Promise<Life> => {
       const life = await openLife(folder.path, mock.brokers);
       const { adapter, messages } = life;
@@ -102,7 +102,7 @@ describe.skipIf(mockNeeds() !== '')('a topic of flows (needs gcc and librdkafka-
     const said = [...first.said, ...second.said].join('\n');
     expect(said).toContain('it is no JSON object');
     expect(said).toContain('dst_ip is \\"printer\\"');
-    // What the group has committed is behind everything: tools that watch the lag see it.
+    // The group has committed the end of the topic, so monitoring tools see no lag.
     expect(await readAll(bus, TOPIC, 'detector')).toEqual([]);
     await bus.close();
     folder.remove();

@@ -1,4 +1,7 @@
-/** One real broker: the driver of the bus, what befalls it, what changes under it, the commands that speak to it, and mailboxes. */
+/**
+ * Tests against one real broker: the bus driver, broker faults and changes, the commands that use the broker, and
+ * durable mailboxes.
+ */
 import { expect, test } from 'vitest';
 import { newClusterId } from '#test/kit/kafka/process.ts';
 

@@ -13,19 +13,19 @@ import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { campaign } from '#test/kit/traffic/campaign.ts';
 
 const RUN_MS = 900_000;
-/** An anomaly is on its way for some tenths of a second. */
+/** The polling interval is short, because an anomaly is in flight for only some tenths of a second. */
 const GLANCE_MS = 20;
-/** KILL_SEEDS=1,2,3 takes other orders, or more of them. */
+/** KILL_SEEDS=1,2,3 kills the threads in one random order for each seed. */
 const SEEDS = (process.env.KILL_SEEDS ?? '1').split(',').map(Number);
-/** A kill takes a few of them, since the load stands still in between; what is left goes through at full speed. */
+/** Each kill uses up only a few scanners, because the load is paused between kills. The rest is processed at full speed. */
 const SCANNERS = 100 * SEEDS.length;
 /** Anomalies a second. */
 const RATE = 1;
 const THREADS = 12;
 const SIGNER = 'detection.signer';
 /**
- * Each anomaly that is published is a message to these: they are killed with mail. The signer has taken over all anomalies soon
- * after the start, and is killed with those that it keeps.
+ * These actors get a message for each published anomaly, so they are killed with a non-empty mailbox. The signer
+ * receives all anomalies soon after the start, and is killed while it holds them.
  */
 const BEARERS = ['bus', 'v1.replica', 'persistence', 'enforcer', 'feedback'];
 let dataDir = '';
@@ -52,7 +52,7 @@ const shuffled = <T>(items: readonly T[], seed: number): T[] => {
 
 const leaves = (tree: TreeNode): TreeNode[] =>
   tree.kind === 'actor' ? [tree] : (tree.children ?? []).flatMap(leaves);
-/** One path for each thread: killing it kills all that live there. */
+/** One actor's path for each thread. Killing that actor kills all actors on the thread. */
 const threadsOf = (tree: TreeNode): string[] => {
   const byThread = new Map<number, string>();
   for (const leaf of leaves(tree)) {
@@ -63,7 +63,7 @@ const threadsOf = (tree: TreeNode): string[] => {
 const leafOf = (running: LocalNode, at: string): TreeNode =>
   leaves(running.system.tree()).find((leaf) => leaf.path === at)!;
 
-/** Sums a counter over all incarnations: what an actor counted before it died is not forgotten by the system. */
+/** A counter's total over all incarnations of an actor. The system keeps counters across restarts. */
 const counted = (running: LocalNode, actor: string, name: string): number =>
   Math.max(
     ...running.system
@@ -72,7 +72,7 @@ const counted = (running: LocalNode, actor: string, name: string): number =>
       .map((one) => one.counters[name] ?? 0),
   );
 
-/** A thread that starts again or is busy refuses, and is asked once more. */
+/** Retries a request, because a thread that is restarting or busy refuses it. */
 const insist = (order: () => Promise<void>): Promise<true> =>
   until(
     () =>
@@ -84,7 +84,7 @@ const insist = (order: () => Promise<void>): Promise<true> =>
     50,
   );
 
-/** Kills it while something is on its way: what bears it has mail then. Resolves when it runs again. */
+/** Kills the target while an anomaly is in flight, and resolves when it runs again. */
 const killLoaded = async (running: LocalNode, target: string): Promise<void> => {
   const { inside, kill } = running.system;
   const isOnItsWay = (): boolean =>
@@ -93,11 +93,11 @@ const killLoaded = async (running: LocalNode, target: string): Promise<void> => 
   await insist(() => inside.resume(SIGNER));
   await until(isOnItsWay, PATIENCE_MS, GLANCE_MS);
   if (BEARERS.includes(target)) {
-    // What comes to it stays in its mailbox.
+    // While it is suspended, its messages stay in its mailbox.
     await insist(() => inside.suspend(target));
     await until(hasMail, PATIENCE_MS);
   }
-  // However long a busy machine takes for the rest, there is load for all kills.
+  // The load is paused, so that enough remains for the other kills however slow the machine is.
   await insist(() => inside.suspend(SIGNER));
   const before = leafOf(running, target).restarts;
   await kill(target);
@@ -113,13 +113,13 @@ const start = (set: readonly string[], perSecondMax: number, hasSql = true): Pro
     [
       ...set,
       `detection.signer.config.perSecondMax=${perSecondMax}`,
-      // What is tested is each restart, not the point at which supervisors give up.
+      // The limit is raised so that no supervisor gives up.
       'supervise.intensity.restarts=100',
     ],
     { hasSql },
   );
 
-/** Terminates every thread in the order of each seed: the paths of those killed. */
+/** Terminates every thread in the order of each seed, and returns the paths that were killed. */
 const killEach = async (running: LocalNode): Promise<readonly string[]> => {
   const kills: string[] = [];
   for (const seed of SEEDS) {
@@ -167,7 +167,7 @@ test(`every thread is terminated once in the order of ${SEEDS.length === 1 ? 'se
   expect(fates.twice).toEqual([]);
   expect(fates.invented).toEqual([]);
   expect(fates.open).toEqual([]);
-  // A second copy of what is committed (a signer that died between publishing and noting it) goes to the dead letters.
+  // A signer that dies before it has recorded a publication repeats it. The copy becomes a dead letter.
   const refused = [...fates.rejected].filter(([id]) => !fates.committed.includes(id));
   const copies = [...fates.rejected].filter(([id]) => fates.committed.includes(id));
   expect(copies.filter(([, code]) => code !== 'duplicate' && code !== 'replayed')).toEqual([]);

@@ -48,7 +48,7 @@ describe.skipIf(!isRoot || !hasPrograms('ip', 'ping', 'dumpcap', 'nmap', 'sshd',
       const words = ['--programs', '--only', 'login-openssh', '--variants', '1'];
       const lab = launch(NODE, ['test/lab/write.ts', captures, ...words]);
       const pid = lab.child.pid!;
-      // The site, the client, and the host of the recorder, which comes when the server listens.
+      // The namespaces are those of the site, the client and the recorder. The last is created once the server listens.
       await until(() => namespacesOf(pid).length === 3);
       const servers = run('ip', 'netns', 'pids', `cm${pid}-lab0`).trim().split('\n');
       lab.signal('SIGINT');

@@ -30,7 +30,7 @@ const anomaly = (id: string, ...states: LifecycleState[]): Anomaly => ({
   height: 3,
 });
 
-/** Feedback's io over its own store and this Redis. */
+/** Opens the feedback actor's io adapter with its own store and this Redis. */
 const feedbackOf = async (redis: object | undefined, dataDir = freshFolder()) => {
   const mailbox: Self[] = [];
   const said: string[] = [];

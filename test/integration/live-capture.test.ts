@@ -28,7 +28,7 @@ test.skipIf(!canRun)(
       expect(dropped, 'before an interface was made anew').toBeGreaterThan(150);
       expect(warnings, 'when a socket is closed').toEqual([]);
       expect(crowded).toBe('packets of lo cannot be read: EMFILE');
-      // That one is back is said with the next second's look, for which the program does not wait.
+      // An interface's return is logged only at the next check, up to a second later, and the program does not wait for that.
       expect(log.filter((line: string) => line.includes(' is down'))).toEqual([
         'tun0 is down: capturing resumes when it is back',
         'wire0 is down: capturing resumes when it is back',

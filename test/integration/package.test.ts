@@ -47,10 +47,10 @@ type Locked = { readonly dev?: boolean; readonly hasInstallScript?: boolean };
 const lock = JSON.parse(readFileSync(path.join(ROOT, 'package-lock.json'), 'utf8')) as {
   readonly packages: { readonly [folder: string]: Locked };
 };
-/** What npm installs with the package: none of what only its developers need. */
+/** The production dependencies, which npm installs with the package. */
 const dependencies = Object.entries(lock.packages).filter(([folder, one]) => folder && !one.dev);
 
-/** As npm would have put them beside the package. */
+/** Links the dependencies to where npm would install them. */
 const linkDependencies = (): void => {
   for (const [folder] of dependencies) {
     const from = path.join(ROOT, folder);
@@ -61,11 +61,11 @@ const linkDependencies = (): void => {
   }
 };
 
-/** In onnxruntime-node: 46 MB, which npm takes as long to compress as a node takes to start. */
+/** This library has 46 MB and is slow to compress, so a placeholder is packed instead. */
 const MODEL_LIBRARY = `onnxruntime-node/bin/napi-v6/linux/${process.arch}/libonnxruntime.so.1`;
 const STAND_IN = 'This file travels instead of the library that runs models.';
 
-/** What the package is made with. Nothing here can run the libraries for other kinds of processors. */
+/** Links the packages that the build needs, without the libraries for other processor architectures. */
 const linkPackages = (to: string): void => {
   const from = path.join(ROOT, 'node_modules');
   const models = 'onnxruntime-node';
@@ -82,7 +82,7 @@ const linkPackages = (to: string): void => {
   writeFileSync(path.join(to, MODEL_LIBRARY), STAND_IN);
 };
 
-/** Puts the library where its stand-in has arrived. */
+/** Replaces the installed placeholder with the real library. */
 const restoreModelLibrary = (): void => {
   const arrived = path.join(installed, 'dist', MODEL_LIBRARY);
   expect(readFileSync(arrived, 'utf8')).toBe(STAND_IN);
@@ -156,7 +156,7 @@ test('it brings the licences of the packages whose code it contains', () => {
 });
 
 test('nothing that is installed with it downloads anything of its own', () => {
-  // koffi's script looks whether its library is there, which is a package.
+  // koffi's install script only checks for its prebuilt library, which comes as an npm package.
   const scripted = dependencies.filter(([, one]) => one.hasInstallScript);
   expect(scripted.map(([folder]) => folder)).toEqual(['node_modules/koffi']);
 });

@@ -16,15 +16,15 @@ import { lastWords, type Running, temporaryFolder } from '#test/kit/node/process
 import { startInSensor } from '#test/kit/node/victim-node.ts';
 
 const SERVICE = 80;
-/** Counts from the proposal: on a busy machine ten seconds of it are over before the first packet is dropped. */
+/** The lifetime starts at the proposal. On a busy machine ten seconds may pass before the first packet is dropped. */
 const TTL_S = 30;
 const [SCANNER, FLOODER] = [attackers(4, 1), attackers(4, 2)];
 const TRY_MS = 250;
-/** What gets no answer in this time, on a machine that is busy, too, is dropped. */
+/** A probe without an answer after this time counts as dropped. It is long enough for a busy machine. */
 const SURE_MS = 2000;
-/** Between two connections of a flood, of which sixteen go on at a time: five hundred a second. */
+/** The pause between connections in each of the flood's sixteen loops, which gives about 500 connections per second. */
 const REST_MS = 30;
-/** Between two requests of the client. */
+/** The pause between two requests of the client. */
 const CLIENT_PAUSE_MS = 250;
 
 let world: Scene | undefined;
@@ -61,13 +61,13 @@ const steadyClient = () => {
   return { outcomes, stop };
 };
 
-/** One probe of a connect() scan: it takes the connection and resets it. */
+/** One probe of a connect() scan, which opens a connection and resets it. */
 const scan = async (port: number): Promise<string> => {
   const probe = { from: SCANNER, to: VICTIM[4], port, timeoutMs: TRY_MS, reset: true };
   return String(await world!.attacker.ask({ op: 'tcp', ...probe }));
 };
 
-/** Whatever the attacker sends, nothing of it comes through, and the client notices nothing. */
+/** Checks that the attacker is blocked completely, and that the client is unaffected. */
 const isDropped = async (attacker: string, { outcomes }: Client): Promise<void> => {
   const before = outcomes.length;
   expect(await world!.attacker.ask({ ...flood, from: attacker, lastMs: SURE_MS })).toMatch(/^0 /);

@@ -1,4 +1,4 @@
-/** A Redis that is there and takes nothing, or cannot be trusted: it is named, done without, and caught up with. */
+/** Redis is reachable but refuses writes, or cannot be trusted. The node reports it, works without it, and updates it later. */
 import { copyFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ const anomaly = (id: string): Anomaly => ({
   height: 3,
 });
 
-/** A port that remembers what was said through it. */
+/** An io port that records its log lines. */
 const listening = <Self extends { readonly kind: string }>() => {
   const said: string[] = [];
   const port = {
@@ -43,7 +43,7 @@ const listening = <Self extends { readonly kind: string }>() => {
   return { port, text: () => said.join('\n') };
 };
 
-/** The lifecycle in Redis of a feedback with a store of its own. */
+/** Opens a feedback adapter that has its own store and mirrors the lifecycle of anomalies to this Redis. */
 const lifecycle = async (redis: object) => {
   const { port, text } = listening<FeedbackSelf>();
   const adapter = await feedbackIo(feedbackConfig.parse({ redis }), port);
@@ -93,7 +93,7 @@ describe.skipIf(!hasRedis || !canMount)(
       disk.remove();
     });
     const tried = (...words: string[]) => server.send(...words).catch(() => undefined);
-    /** A failed copy to the disk makes Redis refuse what it could not keep. */
+    /** Takes a snapshot and waits for this status. After a failed snapshot Redis refuses writes. */
     const saved = async (isDone: 'ok' | 'err'): Promise<void> => {
       await tried('BGSAVE');
       const status = async () => String(await server.send('INFO', 'persistence'));
@@ -200,7 +200,7 @@ describe.skipIf(!hasRedis || programOf('openssl') === undefined)(
       const without = await lifecycle({ url: url.href, passwordFile: password });
       await expect.poll(without.text).toMatch(/requires a client certificate: .*sslcert/);
       await without.close();
-      // Somebody else's, at first.
+      // The first certificate comes from another authority.
       const { client: foreign } = await makeCertificates(freshFolder());
       copyFileSync(foreign.cert, cert);
       copyFileSync(foreign.key, key);

@@ -46,13 +46,13 @@ const base = (): string => `http://127.0.0.1:${node.apiPort}/api/v1`;
 const get = <T>(path: string): Promise<T> => answerOf<T>(base() + path);
 const stages = () => reportOf(node.system.snapshot()).stages;
 
-/** One test after the other on one running system: synthetic traffic, policies acknowledged. */
+/** The tests run in sequence on one node, which has acknowledged policies for synthetic traffic. */
 beforeAll(async () => {
   const attacks = 'detection.telemetry.config.source.attackPauseS=1';
   const set = [...ONE_DETECTION_THREAD, LITTLE_TRAFFIC, 'node.trace.ratio=1', attacks];
   node = await startLocal(dataDir, set);
   await until(() => stages().acked > 0);
-  // The validator that the API shows may lie behind the one whose policies were acknowledged first.
+  // The validator behind the API may lag behind the one whose policies were acknowledged first.
   await until(async () => (await get<RootView>('/state/root')).height >= 3);
 });
 afterAll(async () => {
@@ -61,7 +61,7 @@ afterAll(async () => {
 });
 
 test('synthetic traffic goes from packets to acknowledged policies, through every stage', async () => {
-  // Windows alarm while the flows of an attack still run: flows end later.
+  // Windows raise alerts before the attack's flows have ended, so the flow count rises later.
   await until(() => stages().flows > 0);
   expect(Object.entries(stages()).filter(([, count]) => count === 0)).toEqual([['rejected', 0]]);
 });
@@ -136,7 +136,7 @@ test('every answer to a reading request has the form that openapi.json promises'
   const wrong: object[] = [];
   for (const [name, { answer, type }] of Object.entries<Operation>(OPERATIONS)) {
     if (!name.startsWith('GET ') || type !== undefined) continue;
-    if (name === 'GET /audit') continue; // not for everybody
+    if (name === 'GET /audit') continue; // This route needs authorization.
     const schema = answer as unknown as z.ZodType;
     const checked = schema.safeParse(await get(filled(name.slice('GET '.length))));
     if (!checked.success) wrong.push({ name, issues: checked.error.issues });
@@ -200,13 +200,13 @@ test('metrics have a type line for every family and no line twice', async () => 
   }
 });
 
-/** A step of an actor of that name that handled such a message. */
+/** Whether a span shows this actor handling a message of this kind. */
 const has = (spans: readonly Span[], actor: string, kind: string): boolean =>
   spans.some((span) => span.actor.endsWith(actor) && span.kind === kind);
 
 const depthOf = (hop: Hop): number => 1 + Math.max(0, ...hop.next.map(depthOf));
 
-/** From the packets to the acknowledgement: what each stage handles, in the words of the trace. */
+/** The actor and message kind of each stage in a trace, from the packets to the acknowledgement. */
 const WAY = [
   ['detection.telemetry', 'read'],
   ['detection.features', 'packets'],
@@ -252,12 +252,13 @@ test('a trace is one tree from the telemetry to the acknowledgement, across acto
   expect(trees).toHaveLength(1);
   const { roots } = trees[0]!;
   const began = roots.filter(({ span }) => span.parent === '');
-  // The step that asked for the batch: that which began the source, read the batch before, or heard that one was done.
+  // The root is the step that requested the batch. It started the source, read the previous batch, or handled a
+  // batch's completion.
   expect(
     began.map(({ span, next }) => [span.actor, next[0]?.span.actor, next[0]?.span.kind]),
   ).toEqual([['detection.telemetry', 'detection.telemetry', 'read']]);
   expect(depthOf(began[0]!)).toBeGreaterThan(WAY.length);
-  // Each hop but the first knows how long it waited; steps of the bus stand between publisher and consumer.
+  // The parent span of each received vote belongs to another replica.
   const heard = spans.filter(({ kind }) => kind === 'heard.vote');
   const byId = new Map(spans.map((span) => [span.span, span]));
   for (const { parent, actor } of heard) {
@@ -332,7 +333,7 @@ test('what the page on observability begins with works on a running node', async
   for (const words of commands) {
     const own = words.map((word) => (/^[0-9a-f]{8}$/.test(word) ? trace.slice(0, 8) : word));
     const line = [...own, '--data', dataDir];
-    // The console reads standard input: that of a process of its own has an end.
+    // The console reads standard input to its end, so it runs in a separate process.
     if (words[0] === 'console')
       expect(await cybermesh(line)).toMatchObject({ code: 0, stderr: '' });
     else expect(await commandLine(...line)).toMatchObject({ code: 0, err: '' });
@@ -371,7 +372,7 @@ test('after the stop nothing is forked, doubled or invented, and SQL holds what 
        (SELECT state_root FROM state_versions ORDER BY height DESC LIMIT 1) AS root`,
   );
   await database.close();
-  // On a busy machine the last blocks come to SQL with the next start only.
+  // On a busy machine the last blocks reach SQL only after the next start.
   const inSql = blocks.slice(0, Number(rows[0]?.blocks));
   expect(inSql.length).toBeGreaterThan(0);
   expect(Number(rows[0]?.txs)).toBe(inSql.reduce((sum, one) => sum + one.txs.length, 0));

@@ -24,7 +24,7 @@ const claimOf = (key: string, offset: number, ttlMs = 60_000): NonceClaim => ({
   place: { topic: 'ai.anomalies.v1', partition: 0, offset },
 });
 
-/** A process of this validator, connected. */
+/** Simulates one process of this validator, connected to Redis. */
 const processOf = async (name: string, port = server.port) => {
   const said: string[] = [];
   const gauges: { [name: string]: number } = {};

@@ -17,19 +17,19 @@ import {
   type Sites,
 } from '#test/kit/node/sites.ts';
 
-/** Longer than the test: who was blocked stays so. */
+/** Blocks outlast the test. */
 const TTL_S = 3600;
-/** What gets no answer in this time is dropped, on a machine that is busy, too. */
+/** A probe without an answer after this time counts as dropped. It is long enough for a busy machine. */
 const SURE_MS = 2000;
-/** Against a site that never blocks, and no claim: the flood ends when it is dropped. */
+/** This is only a timeout for a site that never blocks. The flood ends as soon as it is dropped. */
 const FLOOD_MS = 240_000;
-/** Five hundred connections a second: a flood for every rule, and work for nobody's processor. */
+/** This gives 500 connections per second, which every rule takes for a flood but which costs little processor time. */
 const REST_MS = 30;
 
-/** A flood that nobody will stop lasts several times as long as it takes to find one. */
+/** The duration of a flood that will not be blocked. It is several times the time to detect one. */
 const UNANSWERED_MS = 5000;
 
-/** What a site cannot make anew in its data folder. */
+/** The files in a site's data folder that it cannot recreate. */
 const KEYS = ['keys', 'node.pem'];
 
 const folder = temporaryFolder();
@@ -40,7 +40,7 @@ let attacker = 1;
 const start = (name: NodeName): void => void nodes.set(name, sites.start(name));
 const output = (name: NodeName): string => nodes.get(name)!.output();
 
-/** Floods the victim of a site until it answers no more, from an address that nobody has had. */
+/** Floods a site's victim from an unused address, until it no longer answers. */
 const attack = async (site: SiteName, lastMs = FLOOD_MS) => {
   const from = attackers(4, ++attacker);
   const flood = { op: 'flood', to: VICTIM[4], port: 80, sureMs: SURE_MS, restMs: REST_MS } as const;
@@ -60,7 +60,7 @@ const statusOf = async (name: NodeName) =>
     readonly others: object;
     readonly actors: readonly { readonly path: string; readonly restarts: number }[];
   };
-/** Batches of packets that have reached what follows the sensor's reader. */
+/** The number of packet batches that the site's features actor has received. */
 const batchesRead = async (site: SiteName): Promise<number> => {
   const tree = JSON.parse(await asked('tree', site)) as TreeNode;
   return actorNodes(tree).find(({ actor }) => actor === 'features')!.messages!;
@@ -70,8 +70,9 @@ describe.skipIf(!isRoot || !hasPrograms('ip', 'nft'))(
   'engines at a center, sensors and firewalls at two sites (needs root and ip and nft)',
   () => {
     beforeAll(async () => {
-      // The south judges its traffic itself: what it finds while the center is away has to arrive later.
-      // Several attackers of one victim would be one incident, which is told again only when it has grown.
+      // The south runs its own engines, so what it detects while the center is down must arrive later. The
+      // cool-down is short because several attackers of one victim would form one incident, which is reported
+      // again only when it has grown.
       const apart = SITES.map((site) => `${site}.sensor.ensemble.config.coolDownS=1`);
       const set = ['south.engines.at=south', ...apart];
       sites = await layOutSites(folder.path, { ttlLadderS: [TTL_S] }, set);
@@ -118,7 +119,7 @@ describe.skipIf(!isRoot || !hasPrograms('ip', 'nft'))(
       await until(() => output('north').slice(before).includes('center is unreachable'));
       expect((await statusOf('north')).state).toBe('running');
       const batches = await batchesRead('north');
-      // Nobody judges what the north sees; the south finds its attacker, and can tell nobody.
+      // The north's traffic is not analysed now. The south detects its attacker, but cannot report it.
       const [unseen, found] = await Promise.all([
         attack('north', SURE_MS),
         attack('south', UNANSWERED_MS),
@@ -148,7 +149,7 @@ describe.skipIf(!isRoot || !hasPrograms('ip', 'nft'))(
         nodes.get('north')!.signal('SIGKILL');
         await nodes.get('north')!.done;
       };
-      // The engines have seen more than the first beginning of this sensor.
+      // The sensor is restarted first, so that the engines have seen a later run of it than its first.
       await kill();
       await restart();
       expect((await attack('north')).isDropped).toBe(true);

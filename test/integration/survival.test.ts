@@ -1,6 +1,7 @@
 /**
- * One node and one data folder through a full disk and kill -9, test after test. The last one lets the node finish, and finds what
- * an undisturbed node has left. KILL9_SEEDS=1,2,3 takes other moments, or more of them.
+ * These tests take one node and its data folder through a full disk and kill -9 in sequence. The last one lets the
+ * node finish, and compares its results with those of an undisturbed node. KILL9_SEEDS=1,2,3 changes the timing of
+ * the kills.
  */
 import { mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -28,16 +29,16 @@ import { AT_FULL_SPEED, nodeStarter, type Pace, type Start } from '#test/kit/nod
 import { random } from '#test/kit/simulator/random.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
-/** The load outlasts all lives but the last, which takes what is left of it at full speed. */
+/** At this rate the load lasts until the node's last run, which processes the rest at full speed. */
 const PACE: Pace = { perSecondMax: 1 };
 const DISK_BYTES = 256 << 20;
-/** Ends for want of room, of all actors: more than a supervisor takes of crashes. */
+/** How many disk-full exits to wait for, over all actors. A supervisor would give up after this many crashes. */
 const WAITS = 10;
 const SEEDS = (process.env.KILL9_SEEDS ?? '1').split(',').map(Number);
 
 type Seen = { readonly height: number; readonly hash: string };
 
-/** Every block that anybody could see: on the disks of the validators, and told on the bus. */
+/** Every block that is on a validator's disk or was published on the bus. */
 const seenIn = (dataDir: string): readonly Seen[] => {
   const onDisk = VALIDATORS.filter((name) => heightOf(dataDir, name) > 0).flatMap((name) =>
     chainOfValidator(dataDir, name).map(({ height, hash }) => ({ height, hash })),
@@ -49,7 +50,7 @@ const seenIn = (dataDir: string): readonly Seen[] => {
   return [...onDisk, ...told];
 };
 
-/** Fails at once when the node ends. */
+/** Polls until `isThere` holds, and fails at once if the node exits. */
 const whileRunning = (run: Running, isThere: () => boolean, lookMs: number): Promise<true> =>
   until(
     () => {
@@ -64,7 +65,7 @@ const whileRunning = (run: Running, isThere: () => boolean, lookMs: number): Pro
 const waitsOf = (run: Running): number =>
   run.output().split('"msg":"waits for its disk: ').length - 1;
 
-/** Stops the node while something that it has published is not committed. It stands still while the test looks. */
+/** Freezes the node with SIGSTOP at a moment when it has published something that is not yet committed. */
 const stopAmidst = (run: Running, dataDir: string): Promise<true> =>
   whileRunning(
     run,
@@ -140,7 +141,7 @@ describe.each(SEEDS)('a node in trouble, seed %i', (seed) => {
       disk!.fill();
       expect(topicLength(dataDir, TOPICS.anomalies)).toBeLessThan(calm.expected.length);
       await whileRunning(run, () => waitsOf(run) >= WAITS, 100);
-      // Whoever writes first: where the signer waits, validators have nothing to write.
+      // Any store may be the first to fail. If it is the signer's, the validators have nothing to write.
       expect(run.output()).toMatch(
         new RegExp(`${dataDir}/(?:\\w+/)+\\w+\\.sqlite: the disk is full; make room on the disk`),
       );

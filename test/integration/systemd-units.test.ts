@@ -21,7 +21,7 @@ import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const FOLDER = path.join(ROOT, 'config', 'deploy', 'systemd');
 const PROBE = path.join(ROOT, 'config', 'deploy', 'probe.js');
-/** Each look starts a process. */
+/** Polling is slow, because each poll starts a process. */
 const PATIENTLY = [PATIENCE_MS, 250] as const;
 const textOf = (unit: string): string => readFileSync(path.join(FOLDER, unit), 'utf8');
 /** Directives that say how systemd manages a service, and restrict nothing. */
@@ -73,7 +73,7 @@ describe.skipIf(!canRun)(`under its own restrictions ${needs}`, () => {
     }
   };
 
-  /** Of `--set` lines, as they stand in an EnvironmentFile. */
+  /** Converts `--set` arguments to the variables of an EnvironmentFile. */
   const variablesOf = (lines: readonly string[]): UnitStart['settings'] =>
     Object.fromEntries(
       lines.map((line) => {
@@ -127,7 +127,7 @@ describe.skipIf(!canRun)(`under its own restrictions ${needs}`, () => {
       CYBERMESH_DETECTION__TELEMETRY__CONFIG__SOURCE: source,
     });
     await node.saw(/every actor runs/);
-    // The kernel lists each socket that hears packets, below a headline.
+    // /proc/net/packet has a header line, and then one line for each packet socket.
     await whileRunning(node, 9441, () => /\n\S/.test(inside('cat', '/proc/net/packet')));
     expect(reportsIn(HOME)).toEqual([]);
   });
@@ -164,7 +164,7 @@ await (await openModel(OWN_MODELS, 'ddos')).close();`;
       9443,
       () => inside('iptables', '-S', 'INPUT').includes('-A INPUT -j CYBERMESH-INPUT') && isUp(),
     );
-    // It has looked at the host that it protects.
+    // The agent was able to inspect the host that it protects.
     expect(node.output()).not.toMatch(/cannot be read/);
   });
 });

@@ -50,7 +50,7 @@ const end = async (name: ValidatorName, signal: NodeJS.Signals): Promise<number 
   running.delete(name);
   return (await one.done).code;
 };
-/** Every vote of the trace that most actors saw: from the path of who voted to the path of who heard it. */
+/** The votes in the trace that spans the most actors, as pairs of the sender's and the receiver's path. */
 const votesSeen = async (
   at: ValidatorPlace,
   names: readonly ValidatorName[],
@@ -102,7 +102,7 @@ test('four processes begin only with a quorum of one configuration, refuse anoth
   const becomeReady = (names: readonly ValidatorName[]) =>
     expect.poll(ready, { timeout: PATIENCE_MS }).toEqual(names);
 
-  // Two of the right configuration are no quorum, the one of another does not make it one.
+  // Two correctly configured validators are no quorum, and a third with a different configuration does not count.
   await leaveAnomaly(at, 'v1', anomaly());
   start('v1');
   start('v3');
@@ -125,7 +125,7 @@ test('four processes begin only with a quorum of one configuration, refuse anoth
   expect(await replicaStatus(at, 'v2')).toMatchObject({ height: 0 });
   await becomeReady(['v1', 'v3', 'v4']);
 
-  // What the anomaly caused is one trace of all processes, and each vote knows whose it is.
+  // The anomaly causes one trace across all processes, in which each vote is linked to its sender.
   const votes = await until(async () => {
     const seen = await votesSeen(at, ['v1', 'v3', 'v4']);
     return new Set(seen.map(([from]) => from)).size === 3 && seen;
@@ -136,12 +136,12 @@ test('four processes begin only with a quorum of one configuration, refuse anoth
     expect(from).not.toBe(to);
   }
 
-  // One is killed. The others have lost their quorum, and are as ready as before.
+  // When one is killed, the others lose their quorum but still report that they are ready.
   const before = (await replicaStatus(at, 'v1'))!.height;
   await end('v3', 'SIGKILL');
   expect(await ready()).toEqual(['v1', 'v4']);
 
-  // Mended, v2 catches up, and nobody refuses it any longer. They go on without the dead one, which comes back to the same chain.
+  // With the right configuration v2 is accepted and catches up. The chain advances without v3, which catches up when it returns.
   await end('v2', 'SIGTERM');
   await leaveAnomaly(at, 'v2', anomaly());
   start('v2');
@@ -151,7 +151,7 @@ test('four processes begin only with a quorum of one configuration, refuse anoth
   await heights(VALIDATORS, before + 1);
   expect((await replicaStatus(at, 'v3'))?.genesis).toBe('agreed');
 
-  // Its key without its data folder makes no member: it follows the chain, answers, and says that it only observes.
+  // A validator that has its key but has lost its data folder follows the chain only as an observer, and reports that.
   expect((await replicaStatus(at, 'v3'))?.standing).toBe('member');
   expect(await end('v3', 'SIGTERM')).toBe(0);
   rmSync(dataOf(at, 'v3'), { recursive: true });
@@ -163,7 +163,7 @@ test('four processes begin only with a quorum of one configuration, refuse anoth
   expect(await statusText(at, 'v3')).toContain('not voting\n  validator  observer: ');
   await becomeReady(VALIDATORS);
 
-  // A validator that has begun does not begin anew with another configuration.
+  // A validator with an existing chain refuses to start with a different configuration.
   await end('v2', 'SIGTERM');
   const stranger = startValidator(at, 'v2', wrong);
   expect((await stranger.done).code).toBe(1);

@@ -1,6 +1,6 @@
 /**
- * What ties a message to the signature of its batch: a verifier that leaves one of these ties out, or takes the one signature
- * for the other, believes a forgery that ours refuses.
+ * Several checks bind a message to the signature of its batch. A verifier that omits one, or confuses message and
+ * batch signatures, accepts a forgery that ours refuses.
  */
 import { expect, test } from 'vitest';
 import { crypto } from '#native/crypto.ts';
@@ -27,7 +27,7 @@ const hashOf = (kind: BatchKind, bytes: Uint8Array): Uint8Array => {
   return crypto.sha256(signed.value);
 };
 
-/** The seal in these bytes, and whether it holds for a message of this hash. */
+/** A verifier, which returns whether it accepts the encoded message. */
 type Reads = (kind: BatchKind, bytes: Uint8Array) => boolean;
 const sealHolds = (bytes: Uint8Array, domain: string, hash: Uint8Array, key: Uint8Array): boolean =>
   verifyInBatch(bytes, domain, hash, key, crypto);

@@ -1,6 +1,6 @@
 /**
- * Each limit of pace that a rule sets for itself is needed: an agent without its check lets through what the whole one
- * holds (see test/actors/enforcer/guardrails/agent.test.ts for the agent itself).
+ * Each rate guardrail of a rule is needed: an agent without its check applies a policy that the real agent holds
+ * back. test/actors/enforcer/guardrails/agent.test.ts tests the agent itself.
  */
 import { expect, test } from 'vitest';
 import { admissionOf } from '#actors/enforcer/guardrails/admission.ts';
@@ -13,7 +13,7 @@ import { ruleOf } from '#test/kit/chain/messages.ts';
 const NOW_MS = 1_700_000_000_000;
 const ttl_seconds = 600;
 
-/** For each check a rule that only it holds, once a rate_limit of the same target has come into force. */
+/** For each check, guardrails that only this check enforces once a rate_limit on the same target is in force. */
 const TOO_SOON: { readonly [code: string]: PolicyRule['guardrails'] } = {
   'too-many-in-window': { ttl_seconds, rate_limit: { window_s: 60, max_actions: 1 } },
   'too-many-of-tenant': { ttl_seconds, rate_limit_per_tenant: 1 },

@@ -1,5 +1,7 @@
-/** A verifier that skips one check accepts what the scenario of that check must see refused: so
- * each check is needed, and its scenario would notice its loss. */
+/**
+ * A verifier that skips one check accepts the bad message of that check's scenario. This shows that each check is
+ * needed, and that its scenario would detect its removal.
+ */
 import { expect, test } from 'vitest';
 import { CHECKS, verifier } from '#proto/wire/verification.ts';
 import { outcomeOf, WIRE_SCENARIOS } from '#test/kit/chain/wire-scenarios.ts';

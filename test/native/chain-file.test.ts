@@ -1,4 +1,4 @@
-/** A stored chain of which something was altered is told from the one that was agreed on, wherever it is copied from. */
+/** Any alteration of a stored chain is detected, on every path by which blocks are copied from it. */
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -24,7 +24,7 @@ beforeAll(async () => {
   chain.host.close();
 });
 
-/** A copy of the chain in which somebody has been. */
+/** A copy of the chain that has been altered with this SQL statement. */
 const altered = (sql: string): string => {
   const folder = freshFolder();
   const file = join(folder, CHAIN_FILE);
@@ -60,7 +60,7 @@ test('a chain that nobody touched is as it was agreed on, one of an older format
 
 test('no bit of a block can be changed unseen', () => {
   for (const column of ['header', 'committed', 'proof', 'digest']) {
-    // Steps that meet every part: header, transactions, certificates, receipts, policies.
+    // The stride is small enough to hit the header, transactions, certificates, receipts and policies.
     for (let at = 0; at < 4000; at += 311) {
       const sql = `UPDATE blocks SET ${column} = flipped(${column}, ${at}) WHERE height = 2`;
       expect(check(altered(sql)), `${column}, byte ${at}`).toMatch(/damaged: block [12] /);

@@ -78,7 +78,7 @@ test('a signature that has verified before is still one of its own message and k
   }
   expect(crypto.verify(other!.publicKey, message, signature)).toBe(false);
   expect(crypto.verify(key!.publicKey, message.subarray(1), signature)).toBe(false);
-  // The buffers that came first are used again for something else.
+  // The caller overwrites the buffers of the first verification.
   message[299] = 8;
   expect(crypto.verify(key!.publicKey, message, signature)).toBe(false);
   message[299] = 7;

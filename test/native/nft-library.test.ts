@@ -1,4 +1,4 @@
-/** What nft would do, done by its library, in the small process that else starts programs. */
+/** nft commands run through libnftables, in the spawner's helper process. */
 import { spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -13,7 +13,7 @@ import { temporaryFolder } from '#test/kit/node/processes.ts';
 const { run } = await ownSpawner();
 const hasNft = isRoot && hasPrograms('ip', 'nft');
 
-// This test comes first, because it needs a spawner that has no small process yet.
+// This test comes first, because it needs a spawner that has no helper process yet.
 test.runIf(hasNft)(
   'a small process that dies while it starts does not put the library out of use (needs root and ip and nft)',
   async () => {
@@ -36,7 +36,7 @@ add element inet t ${set} { 192.0.2.1 timeout 1h, 192.0.2.2 timeout 1h }`;
   beforeAll(() => run(['ip', 'netns', 'add', netns]));
   afterAll(() => run(['ip', 'netns', 'del', netns]));
 
-  /** As the program itself does it: somebody's own wrapper stands before it on the PATH. */
+  /** Runs a command through the nft program instead of the library, by putting a wrapper script first on the PATH. */
   const byProgram = async (words: readonly string[], input = ''): Promise<Ran> => {
     const folder = temporaryFolder();
     const before = process.env.PATH;

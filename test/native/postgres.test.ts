@@ -1,4 +1,4 @@
-/** The settings of a connection, and what is said of a database that cannot be used. */
+/** Connection settings, and the error messages for an unusable database. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

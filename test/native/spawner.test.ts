@@ -1,4 +1,4 @@
-/** Programs that a small process of ours starts. */
+/** The spawner starts programs from a small helper process. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 
 const { run, runInTurn } = await ownSpawner();
 
-// This test comes first, because it needs a spawner that has no small process yet.
+// This test comes first, because it needs a spawner that has no helper process yet.
 test('a start that the system refuses at once is a result, and later calls work', async () => {
   const tooLong = 'x'.repeat(1 << 22);
   const refused = { how: 'failed', text: expect.stringContaining('E2BIG') };

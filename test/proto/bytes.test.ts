@@ -71,7 +71,7 @@ test('order and equality agree with Buffer', () => {
 });
 
 test('what is lent is the same, however long, until the next is lent', () => {
-  // Long ones repeat a short one: to draw each byte takes longer than all that is tested.
+  // Long arrays repeat a short one, because generating each byte would dominate the test's run time.
   const length = fc.nat(40_000);
   const part = fc
     .tuple(fc.uint8Array({ minLength: 1, maxLength: 50 }), length)

@@ -14,7 +14,7 @@ test('an address has its own text, however many others share its place', () => {
       : `10.${k % 5}.${k >> 8}.${k & 255}`;
     bytes.set(parseIp(text)!, 16 * k);
   }
-  // Not at the beginning of their memory, as the records of a message.
+  // The view has an offset into its buffer, as the records of a message do.
   const view = new DataView(bytes.buffer, 16);
   for (const _ of ['new', 'known']) {
     for (let k = 0; k < count - 1; k += 1) {

@@ -1,4 +1,4 @@
-/** Certificates that are known again by their bytes: nothing is accepted that a whole verification would refuse. */
+/** Verified certificates are cached by their bytes. The cache must accept nothing that a full verification would refuse. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crypto } from '#native/crypto.ts';
@@ -31,7 +31,7 @@ const counted = (anchorsMax = 8, of = trust) => {
   return { read, verified: () => verified };
 };
 
-/** Has accepted the honest proof. */
+/** A reader that has already accepted the valid proof. */
 const knowing = () => {
   const reader = counted();
   expect(reader.read(honest.bytes, honest.claim).ok).toBe(true);

@@ -21,7 +21,7 @@ const SEED = 20_261_229;
 
 type Tables = { lru: Lru<number, number>; readonly model: Map<number, number> };
 
-/** Each does the same to the table and to a Map, whose order is that of insertion. */
+/** Each operation is applied both to the LRU table and to a Map that models it by insertion order. */
 const OPERATIONS = {
   touch: ({ lru, model }: Tables, key: number, value: number, sizeMax: number) => {
     touch(lru, key, value, sizeMax);

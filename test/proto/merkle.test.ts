@@ -22,7 +22,7 @@ const blocks = fc.array(fc.array(change, { maxLength: 12 }), { maxLength: 12 });
 const check = <T extends unknown[]>(property: fc.IProperty<T>, numRuns = 100): void =>
   fc.assert(property, { seed: SEED, numRuns });
 
-/** The definition, without any sharing: from the set of leaves alone. */
+/** A reference implementation, which computes the root from the leaves alone and reuses no nodes. */
 const naiveRoot = (state: ReadonlyMap<string, Uint8Array>): Uint8Array => {
   type Item = { path: Uint8Array; value: Uint8Array };
   const bit = (path: Uint8Array, depth: number) => (path[depth >> 3]! >> (7 - (depth % 8))) & 1;
@@ -176,7 +176,7 @@ test('writing what is there already gives the very same version', () => {
   ).toBe(tree);
 });
 
-/** A store that is told of changed pages only. */
+/** A store that receives only the changed pages. */
 const storeOf = () => {
   const pages = new Map<number, Uint8Array>();
   return {

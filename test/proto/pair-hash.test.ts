@@ -5,7 +5,7 @@ import { hex, utf8 } from '#proto/bytes.ts';
 import { pairHash, rememberingPairHash } from '#proto/pair-hash.ts';
 
 const DOMAIN = utf8('PAIR');
-/** Many pairs that share their place: it follows from the first two bytes of each hash. */
+/** These hashes often collide in the cache, whose slot depends on the first two bytes of each hash. */
 const hash = fc
   .array(fc.constantFrom(0, 1), { minLength: 32, maxLength: 32 })
   .map((bytes) => Uint8Array.from(bytes));

@@ -8,7 +8,7 @@ const open = () => {
 };
 const SHORT_MS = 0.0001;
 
-/** Turns of 64 short messages, until they are not timed one by one any more. */
+/** Accounts for turns of 64 short messages, after enough single ones that they are no longer timed individually. */
 const flood = (account: Account): number => {
   while (account.each) account.time(1, SHORT_MS);
   for (let k = 0; k < 8; k++) account.time(64, 64 * SHORT_MS);

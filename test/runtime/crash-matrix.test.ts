@@ -1,7 +1,7 @@
 /**
- * Every strategy with every restart type, and every way to die, on real threads: what is restarted is what the decision
- * says. One system for each way to die; in it groups of three actors: the second is told to die, the third shares the
- * thread of the first, and so does the second where its death leaves the thread alone. All groups have one thread then.
+ * Checks on real threads that the runtime restarts what `decide` says, across strategies, restart types and kinds
+ * of exit. Each kind of exit has one system with groups of three actors. The second actor is made to exit, and the
+ * third shares the thread of the first. If the exit does not end a thread, all groups run on a single thread.
  */
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
@@ -25,7 +25,7 @@ afterEach(async () => {
   system = undefined;
 });
 
-/** A death and an end meet every strategy with every type. A death of the whole thread is decided like one by exception. */
+/** These exits are tested with every strategy and restart type. Supervisors treat a thread's death like an exception. */
 const THOROUGH: readonly Way[] = ['throw', 'end'];
 const THREAD_LIVES: readonly Way[] = ['throw', 'reject', 'end'];
 
@@ -51,10 +51,10 @@ const groupOf = (strategy: Strategy, restart: RestartType, how: Way) => {
     strategy,
   );
 };
-/** They cost most, and what ends a thread by them is all that they have of their own. */
+/** These exits are the slowest to test, and differ only in how the thread ends, so each gets a single group. */
 const DEAR: readonly Way[] = ['exhaust', 'hang', 'grow'];
 
-/** For the other ways to die, each strategy and each type is there once. */
+/** For the remaining kinds of exit, each strategy and each restart type occurs once. */
 const groupsOf = (how: Way) => {
   if (DEAR.includes(how)) return [groupOf('rest_for_one', 'permanent', how)];
   return STRATEGIES.flatMap((strategy, row) =>
@@ -106,7 +106,7 @@ test.each(WAYS)(
           JSON.stringify(restarts()) === JSON.stringify(expected) &&
           seenEnded().size === ended.size,
       )
-      .catch(() => {}); // what is missing is shown by the comparison
+      .catch(() => {}); // After a timeout, the assertions below show what is missing.
     expect(restarts()).toEqual(expected);
     expect(seenEnded()).toEqual(ended);
     expect(s.seen.filter((e) => e.kind === 'escalated')).toEqual([]);

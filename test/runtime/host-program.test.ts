@@ -1,4 +1,4 @@
-/** What a program that has a life of its own gets from its actors: their errors, their output, and the closing of their io. */
+/** What a program that embeds the runtime sees of its actors: their errors, their output, and the closing of their io. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

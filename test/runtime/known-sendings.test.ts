@@ -20,8 +20,8 @@ afterEach(async () => {
 });
 
 /**
- * An actor that tells the other one of its start if its settings say so. On its own thread the module of `late` is loaded when
- * the file `go` is there.
+ * Writes an actor that greets the other one at its start, if configured to. On its own thread, the module of
+ * `late` finishes loading only when the file `go` exists.
  */
 const moduleOf = (name: string, other: string): URL => {
   const file = path.join(folder, `${name}.mjs`);

@@ -1,4 +1,4 @@
-/** What the runtime says of its actors and threads, where some of them are slow. */
+/** The metrics of actors and threads when some of them are slow. */
 import { afterEach, expect, test } from 'vitest';
 import { actor, type TestSystem, testSystem } from '#test/kit/actors/system.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
@@ -33,7 +33,7 @@ test(
   async () => {
     system = await testSystem([actor('busy-io', fixture('busy-io'))]);
     const s = system;
-    // A thread without messages is asked every five seconds, and once in a while between two blocks.
+    // An idle thread gets a heartbeat every five seconds, and that may fall between two periods in which it is blocked.
     await s.until(() => lagMs(s) >= 100, PATIENCE_MS);
   },
   2 * PATIENCE_MS,

@@ -57,7 +57,7 @@ test('more than 1,024 questions may be open at once', async () => {
 
 test('questions for whose answers there is no room wait for those before them, in order, as many as the mailbox holds', async () => {
   driver = openDriver();
-  // A quarter of the lane, 1,024 words, is kept for answers of 16.
+  // A quarter of the lane, 1,024 words, is reserved for answers of 16 words each.
   const lanes = { words: 1 << 12 };
   const mailbox = { depth: 100, onFull: 'backpressure' } as const;
   system = await testSystem([actor('echo', fixture('echo'), { mailbox }), driver.spec], { lanes });
@@ -75,7 +75,7 @@ test('questions for whose answers there is no room wait for those before them, i
   const results = () => d.said.flatMap(({ tag, result }) => (tag === 'hold' ? [result] : []));
   d.run(...Array.from({ length: 170 }, (_, id) => ask(id)));
   await s.until(() => s.fact('echo', 'held') === '64');
-  // Behind 64 that are open, 100 wait.
+  // 64 questions are open and 100 are queued, so the other six fail.
   await d.heard('hold', 6);
   expect(results()).toEqual(
     Array.from({ length: 6 }, () => ({ ok: false, error: 'mailbox-full' })),
@@ -123,7 +123,7 @@ test('long answers reach an asker that waits for room itself, in their order, an
   });
   const [s, d] = [system, driver];
   await d.heard('up');
-  // More than a whole lane holds, and behind them more messages than fit into the mailbox of who answers.
+  // The answers exceed a whole lane, and the messages after the questions overfill the responder's mailbox.
   const letters = Array.from({ length: 250 }, (_, k) => 500 + k);
   const asks = letters.map((n) => {
     const message = { kind: 'recite', letters: n };
@@ -146,7 +146,7 @@ test('a question that nobody answers fails with timeout, and a late answer is a 
   await s.until(() => s.fact('echo', 'held') === '1');
   expect((await d.heard('late')).result).toEqual({ ok: false, error: 'timeout' });
   d.run({ do: 'tell', to: '', message: { kind: 'release' } });
-  // It has taken no room on its way: whoever answered has noticed.
+  // The responder notices the timeout itself, so the answer never enters the lane.
   const letter = await s.until(() => s.deadLetters().newest[0]);
   expect(letter).toMatchObject({ reason: 'stale-reply', path: 'echo', peer: 'driver' });
   expect(s.deadLetters().byReason['stale-reply']).toBe(1);

@@ -166,7 +166,7 @@ test('what it takes only in part is counted by what it says it rejected', async 
   expect(exporter!.counts().exported).toBe(1);
   spans.push(span(4), span(5), span(6));
   await until(() => exporter!.counts().dropped === 4);
-  // Once, though the numbers in between were taken.
+  // There is only one warning, although the collector accepted metrics in between.
   expect(said).toEqual([
     expect.stringMatching(/^warn no telemetry .*\/v1\/traces: it rejected 2 spans: too old$/),
   ]);

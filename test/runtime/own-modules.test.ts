@@ -26,7 +26,7 @@ const imports = (): readonly Asked[] => {
     );
 };
 
-/** What Node itself says, in a process without hooks. */
+/** Resolves the imports with Node's own resolver, in a process without hooks. */
 const byNode = (asked: readonly Asked[]): readonly string[] => {
   const program = `let text = '';
     for await (const part of process.stdin) text += part;

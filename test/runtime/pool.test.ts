@@ -1,4 +1,4 @@
-/** The pool of threads on a machine that has no thread or no file descriptor to give. */
+/** The thread pool on a machine that has run out of threads or file descriptors. */
 import threads from 'node:worker_threads';
 import { afterEach, expect, test, vi } from 'vitest';
 import { openPool } from '#runtime/pool.ts';

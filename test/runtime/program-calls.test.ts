@@ -1,4 +1,4 @@
-/** The program that runs a system asks its actors and tells them, as actors do among themselves. */
+/** The host program can ask and tell actors, just as other actors can. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

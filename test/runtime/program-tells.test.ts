@@ -1,4 +1,7 @@
-/** What the program tells is in a mailbox like any other message; and how pools choose for it and for actors. */
+/**
+ * The host program's tells are queued like any other message. These tests also cover how pools route its messages
+ * and those of actors.
+ */
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

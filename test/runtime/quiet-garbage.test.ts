@@ -4,7 +4,7 @@ import { launch, NODE, ROOT } from '#test/kit/node/processes.ts';
 
 const MIB = 2 ** 20;
 
-/** The looks, from 1, at which a heap is collected that has `liveMiB`, and gains `garbageMiB(look)` before each look. */
+/** Returns the checks, numbered from 1, that collect a heap which holds `liveMiB` and gains `garbageMiB(look)` before each check. */
 const collectionsOf = async (liveMiB: number, garbageMiB: (look: number) => number) => {
   const collections: number[] = [];
   let [look, heapMiB] = [0, liveMiB];

@@ -31,17 +31,17 @@ const note = (text: string, to = 'mortal') =>
 const poisons = (s: TestSystem): number => s.deadLetters().byReason.poison ?? 0;
 const restarts = (s: TestSystem, path = 'mortal'): number =>
   s.metrics().actors.find((a) => a.path === path)!.restarts;
-/** Who dies before the supervisor has heard of its start has died and was no restart. */
+/** Counts crashes. An actor that dies before its supervisor has seen it start is missing from the restart count. */
 const deaths = (s: TestSystem, path = 'mortal'): number =>
   s.seen.filter((event) => event.kind === 'crash' && event.crash.path === path).length;
 const once = (s: TestSystem, name = 'once'): string => join(s.dataDir, name);
-/** Limits that only the deaths by them need: on a loaded machine a short silence is none. */
+/** Each tight limit is set only for the case that needs it, because a busy machine could trigger the watchdog by accident. */
 const limitsOf = (how: string) => ({
   ...(how === 'exhaust' ? { memoryMb: 40 } : {}),
   ...(how === 'loop' ? { silentMs: 1500 } : {}),
 });
 
-/** An endless loop is named as what it is, with its place. */
+/** The expected report of an endless loop, including its location. */
 const LOOP = {
   crash: {
     path: 'mortal',
@@ -77,7 +77,7 @@ test('the second throw in a row waits for its back-off, and stays on its thread'
   await s.until(() => s.fact('mortal', 'survived') === 'throw');
   d.run(die('throw', once(s, 'again')), note('after'));
   await s.until(() => s.fact('mortal', 'notes') === '1 after');
-  // The answer to its start and its first words travel apart: either may come first.
+  // The confirmation of the start and the actor's first fact travel separately, and may arrive in either order.
   await s.until(() => restarts(s) === 2);
   expect(s.fact('mortal', 'thread')).toBe(thread);
 });
@@ -122,7 +122,7 @@ test.each(['fails', 'hangs'])(
     d.run(die('throw', once(s)), note('after'));
     await s.until(() => s.fact('mortal', 'notes') === '1 after');
     expect(s.fact('mortal', 'thread')).not.toBe(thread);
-    await s.until(() => restarts(s, 'echo') === 1); // counted when its thread has said so
+    await s.until(() => restarts(s, 'echo') === 1); // A restart is counted once the thread has reported it.
   },
 );
 

@@ -6,7 +6,7 @@ import { actor, supervisor, testSystem, until } from '#test/kit/actors/system.ts
 import { fixture } from './driver.ts';
 import { provider } from './fixtures/provider.ts';
 
-/** The word with the first actor's incarnation, above two bits for its life. */
+/** The index of the word that holds the first actor's incarnation, above two bits for its lifecycle state. */
 const STATE = 32;
 
 test.each([29, 30])('a service is found in a place that 2^%i actors have had before', (bits) => {

@@ -26,7 +26,7 @@ const CALLBACKS = {
   },
 };
 
-/** An account that nobody reads. */
+/** A stub for the time accounting. */
 const UNCOUNTED = { waiting: () => {}, time: () => {}, settle: () => {} };
 
 const inRow = (most: number, hasMore: () => boolean, step: () => void): number => {
@@ -195,7 +195,7 @@ test('what the first message of several leads to is visible before the second on
   shell.pollSet.active.push(mailbox as unknown as Mailbox);
   while (handled < MESSAGES) {
     shell.run();
-    Reflect.set(shell, 'queued', false); // the turn of the event loop that it asked for
+    Reflect.set(shell, 'queued', false); // This simulates the event loop turn that the shell has requested.
   }
   // Steps as short as these are made visible in groups.
   expect(visible.size).toBeLessThan(MESSAGES / 2);
@@ -235,7 +235,7 @@ test('of two senders whose lanes are full neither is served more than a turn ahe
   shell.pollSet.active.push(mailbox as unknown as Mailbox);
   while (handled[0]! + handled[1]! < 2 * MESSAGES) {
     shell.run();
-    Reflect.set(shell, 'queued', false); // the turn of the event loop that it asked for
+    Reflect.set(shell, 'queued', false); // This simulates the event loop turn that the shell has requested.
   }
   expect(Math.max(...leads)).toBeLessThanOrEqual(64);
   expect(first.length).toBeGreaterThan(MESSAGES / 64);
@@ -247,7 +247,7 @@ test('a thread spins after short gaps, and not for what follows a long one', asy
   let looks = 0;
   const counting: Wakers = {
     ...wakers,
-    // Where it would spin, it looks first whether others have work.
+    // The shell calls this before it spins, so the calls count its attempts to spin.
     busy: () => {
       looks++;
       return 99;
@@ -271,7 +271,7 @@ test('a thread spins after short gaps, and not for what follows a long one', asy
   expect(handleOne()).toBe(0);
 });
 
-/** A shell whose thread may block; its dozes are told to `dozing`, which says whether something has come. */
+/** A shell whose thread may block. Each blocking wait calls `dozing`, which returns whether a message has arrived. */
 const dozer = (dozing: () => boolean, may: { readonly block: boolean; readonly doze: boolean }) => {
   const wakers = openWakers(new SharedArrayBuffer(wakersBytes(1)));
   wakers.join();
@@ -326,7 +326,7 @@ test('the event loop gets its turn while messages come as often as a thread doze
   shell.run();
   await until(() => dozes >= 500);
   clearInterval(timer);
-  // 250 ms of dozes of half a millisecond: not all in one turn, and not each in one of its own.
+  // The 250 ms of half-millisecond waits must span several event loop turns, but not take one turn each.
   expect(turns.length).toBeGreaterThan(5);
   expect(new Set(turns).size).toBeLessThan(250);
 });

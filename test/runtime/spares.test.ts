@@ -18,7 +18,7 @@ const start = async ({ onTestFinished }: TestContext, spares: number): Promise<T
 };
 const ready = (s: TestSystem): number => s.metrics().sparesReady;
 
-// Not beside the others: it tells threads by their ids, which all systems of a process share.
+// This test is not concurrent, because it predicts thread ids, which all systems in a process draw from one counter.
 test('a dead thread is replaced by the spare one, which is replaced by another', async (context) => {
   const s = await start(context, 1);
   await s.until(() => ready(s) === 1);
@@ -34,7 +34,7 @@ test('a dead thread is replaced by the spare one, which is replaced by another',
   expect(s.metrics().actors.map((a) => a.restarts)).toEqual([2, 0]);
 });
 
-// Nor this one.
+// This test is not concurrent either, for the same reason.
 test('unless it is told otherwise a system keeps one thread that knows no actor, and an actor moves there', async ({
   onTestFinished,
 }) => {

@@ -85,7 +85,7 @@ test('the background begins when the foreground is up and has done its first wor
   const threads = () => [{ waitedMs: () => waitedMs }] as never;
   const begun = vi.fn(() => expect(first.mayBegin('b')).toBe(true));
   first.rest({ threads }, begun);
-  waitedMs = 400; // it has work, and no processor for it
+  waitedMs = 400; // The thread is runnable, but waits for a processor.
   vi.advanceTimersByTime(500);
   expect(first.mayBegin('b')).toBe(false);
   vi.advanceTimersByTime(500);

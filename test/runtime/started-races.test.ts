@@ -1,4 +1,4 @@
-/** Starts and stops at run time that cross each other, crashes, and the ends of groups and of the system. */
+/** Starts and stops at run time race with each other, with crashes, and with the shutdown of groups and of the system. */
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
@@ -187,7 +187,7 @@ test('the supervisors forget a restart while somebody runs who came after it', a
   await run(system, 'host', () => JSON.parse(''));
   await until(() => numbersOf(system, 'host')!.restarts === 1);
   await start('late');
-  // A timer of the supervisors threw here, outside of any promise.
+  // The supervisors' timer forgets the restart during this wait. If it throws, the uncaught exception fails the run.
   await run(system, 'late', ({ fx }) => fx.after(1_100, { kind: 'later' }));
   await counted(system, 'late', 'later', 1);
 });

@@ -199,7 +199,7 @@ test('a child that has answered an actor and then tells it something is heard on
     fx.ask(to('clerk'), { kind: 'who', key: '' }, { kind: 'answered' }, 600_000);
   });
   await counted(system, 'other', 'answered', 1);
-  // The line travels behind the news of the lane, and the question behind what the receiver is told of that.
+  // The log line arrives after the announcement of the lane, and the question after the receiver has been notified of it.
   await run(system, 'clerk', ({ fx, to }) => {
     fx.watch(to('other'), { kind: 'over' });
     fx.log('info', 'the lane is open');

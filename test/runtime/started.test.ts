@@ -84,7 +84,7 @@ test('it is stopped in order, by an actor or by the program, and stays away', as
   await until(() => !paths().includes('desk.ada'));
   await until(() => said().includes('.desk.ada shutdown') && said().includes('.desk.bob shutdown'));
   expect(said()).toEqual(expect.arrayContaining(['ada served', 'bob served']));
-  await system.stop(bob!); // it has ended already
+  await system.stop(bob!); // Stopping it a second time does nothing.
   await expect(system.stop(at(office, '.office'))).rejects.toThrow('was not started at run time');
 });
 

@@ -20,7 +20,7 @@ type Kind = (typeof KINDS)[number];
 const actorOf = (step: (state: unknown, message: object) => void) =>
   ({ self: store, core: { init: () => undefined, step } }) as unknown as Actor;
 
-/** What surrounds each step of the store, when it handles so many messages in a row. */
+/** Records the context of each step of the store, when it handles `inRow` messages in a row. */
 const surroundings = (kinds: readonly Kind[], inRow: number, switches: number) => {
   const world = openWorld(4096, 100);
   const seen: object[] = [];

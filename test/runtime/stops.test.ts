@@ -29,7 +29,7 @@ const restarts = (s: TestSystem): Record<string, number> =>
   Object.fromEntries(s.metrics().actors.map((a) => [a.path, a.restarts]));
 const threadOf = (s: TestSystem, name: string): string | undefined =>
   s.fact(`group.${name}`, 'thread');
-/** Where it began: the fact may come after the start. */
+/** Waits for the id of the actor's thread, which may be reported after the start. */
 const homeOf = (s: TestSystem, name: string): Promise<string> => s.until(() => threadOf(s, name));
 const movesFrom = (s: TestSystem, thread: string): Promise<boolean> =>
   s.until(() => threadOf(s, 'slow') !== thread);

@@ -53,7 +53,7 @@ test('a start that fails with the code ENOSPC has failed for want of room', asyn
 });
 
 test('the program gets the error of a first start under its own name, even if its code is ENOSPC', async () => {
-  await begin([host()]); // Each test leaves a system to end.
+  await begin([host()]); // The cleanup after each test needs a system to end.
   order('a', 'open', FULL);
   await expect(testSystem([line('a', { thread: 'own' })])).rejects.toMatchObject({
     name: 'WriteError',

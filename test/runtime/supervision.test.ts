@@ -34,7 +34,7 @@ test('a handler that throws is reported with path, kind and stack, and its actor
   const d = newDriver();
   const s = await start([echoAs('echo'), d.spec]);
   d.run({ do: 'tell', to: '', message: { kind: 'fall' } });
-  // Its message is handled once more before it is poison: what is asked between is answered by nobody.
+  // The message is retried once before it counts as poison. A question between the two crashes would go unanswered.
   await s.until(() => restarted(s).length === 2);
   const crash = s.seen.find((e) => e.kind === 'crash');
   expect(crash).toMatchObject({
@@ -58,7 +58,7 @@ test('what waited in the mailbox survives the death of its reader', async () => 
     { do: 'tell', to: '', message: { kind: 'note', text: '' }, times: 100 },
   );
   await s.until(() => s.fact('echo', 'notes') === '100 99');
-  // Its message killed twice, then it was poison. A restart is counted when its thread has told of it.
+  // The message causes two crashes before it counts as poison. A restart is counted once the thread has reported it.
   await s.until(() => s.metrics().actors[0]!.restarts === 2);
 });
 
@@ -85,7 +85,7 @@ test('a killed thread: watchers learn it, open questions fail with target-restar
   await d.heard('dead');
   expect((await d.heard('hold')).result).toEqual({ ok: false, error: 'target-restarted' });
   await s.until(() => restarted(s).includes('echo'));
-  // The watch has fired; the next death is not told again.
+  // A watch fires only once, so the next death is not reported.
   await s.kill('echo');
   await s.until(() => restarted(s).length === 2);
   expect(d.said.filter((x) => x.tag === 'dead')).toHaveLength(1);

@@ -44,7 +44,7 @@ test('a view stays whole until the io call of its step has ended, and its slab c
     message: { kind: 'keep', rows: new Uint8Array(60_000).fill(n) },
   });
   d.run(fill(7));
-  // Others would write over it if it were given back too early.
+  // These messages would overwrite the slab if it were released too early.
   d.run(fill(1), fill(2), fill(3));
   const kept = (): string[] =>
     s.seen.flatMap((e) =>
@@ -114,11 +114,12 @@ test('an idle system takes next to no processor time', async () => {
     const fields = readFileSync('/proc/self/stat', 'utf8').split(') ')[1]!.split(' ');
     return Number(fields[11]) + Number(fields[12]);
   };
-  // Compilers and garbage collection go on for a while, on a busy machine for long.
+  // JIT compilation and garbage collection continue after the start, especially on a busy machine.
   const isIdle = async (): Promise<boolean> => {
     const before = cpu();
     await new Promise((done) => setTimeout(done, 2000));
-    return cpu() - before < 20; // hundredths of a second in two: 10 % of a core, the test's own included
+    // 20 ticks of 10 ms in two seconds are 10% of a core, including the test itself.
+    return cpu() - before < 20;
   };
   await s.until(isIdle);
   expect(s.deadLetters().total).toBe(0);

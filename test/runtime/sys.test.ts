@@ -12,7 +12,7 @@ afterEach(async () => {
   await system.end();
 });
 
-/** Over the control socket, as an operator would. */
+/** Starts a system and connects to its control socket, as an operator would. */
 const start = async (): Promise<void> => {
   driver = openDriver();
   const mailbox = { depth: 64, onFull: 'backpressure' } as const;
@@ -41,7 +41,7 @@ test('inspect shows state, last messages and what waits, without stopping the ac
   expect(seen.state).toMatchObject({ notes: 3, held: [{ id: 7 }] });
   expect(seen.messages.map(({ kind }) => kind)).toEqual(['start', 'note', 'note', 'note', 'hold']);
   expect(seen.messages[1]!.text).toBe("{ text: '0' }");
-  expect(seen.messages[4]!.text).toBe('{ id: 7 }'); // whom it owes the answer is the kernel's own
+  expect(seen.messages[4]!.text).toBe('{ id: 7 }'); // The reply address is internal, and is not shown.
   expect((await node.inspect('driver')).openAsks).toBe(1);
   driver.run({ do: 'tell', to: '', message: { kind: 'release' } });
   expect(await driver.heard('held')).toMatchObject({ result: { ok: true, value: { id: 7 } } });
@@ -106,7 +106,7 @@ test('a restart closes one actor and starts it anew in its thread; nobody else n
   note(3);
   await system.until(() => system.tree().children?.[0]?.mailboxDepth === 3);
   await node.restart('echo');
-  // A new state, and all that waited.
+  // The actor has a fresh state, and has handled all queued messages.
   await system.until(() => system.fact('echo', 'notes') === '3 2');
   expect(await node.inspect('echo')).toMatchObject({ incarnation: 1, thread: 0 });
   expect(await node.inspect('lodger')).toMatchObject({ incarnation: 0, thread: 0 });
@@ -143,7 +143,7 @@ test('a thread in a long step is named instead of waited for; afterwards it answ
     }),
   ).rejects.toThrow('echo: thread 0 is in a long step or in native code');
   const late = await node.suspend('echo').catch((error: Error) => error.message);
-  // What was asked meanwhile comes late, and to nobody.
+  // The request still takes effect after its caller has timed out.
   const found = await until(() => node.inspect('echo').catch(() => undefined));
   expect(found).toMatchObject({ path: 'echo', suspended: true });
   expect.soft(await node.notices()).toMatchObject([{ text: 'echo suspended by an operator' }]);

@@ -3,12 +3,12 @@ import { actor, type TestSystem, testSystem } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
 import { openTally, type Tally, tallyMemory } from './fixtures/tally.ts';
 
-/** More kills by `KILLS=1000 KILL_SEEDS=7 vitest run test/runtime/terminations.test.ts`. */
+/** For more kills, run `KILLS=1000 KILL_SEEDS=7 vitest run test/runtime/terminations.test.ts`. */
 const KILLS = Number(process.env.KILLS ?? 6);
 const SEED = Number(process.env.KILL_SEEDS ?? 1);
 const SLABS = 64;
 const A_STEP = 32;
-/** Steps whose output may wait to be published together (shell.ts), and what is held of one. */
+/** The most steps whose output is published as one batch (shell.ts), plus one step whose output is held back. */
 const UNPUBLISHED_STEPS = 17;
 const ACTORS = ['basin', 'first', 'second', 'mourner'] as const;
 
@@ -73,7 +73,7 @@ test.concurrent.each([SEED, SEED + 1])(
       expect([tally.read('duplicates'), tally.read('torn'), tally.read('refires')]).toEqual([
         0, 0, 0,
       ]);
-      // Of a receiver the message in hand; of a sender what it had not published yet.
+      // A killed receiver may lose its current message, and a killed sender its unpublished output.
       const lostMost = kills[0]! + (kills[1]! + kills[2]!) * A_STEP * UNPUBLISHED_STEPS;
       expect(tally.read('lost')).toBeLessThanOrEqual(lostMost);
       const { byReason } = system.deadLetters();

@@ -1,4 +1,4 @@
-/** Programs as their authors' tools leave them, and run them. */
+/** The runtime works with programs that common build tools have compiled or launched. */
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -81,7 +81,7 @@ test.each([
 
 test('a module that starts its own system on every thread is refused, and starts none', async () => {
   const library = new URL('../../runtime/library.ts', import.meta.url);
-  // The variable bounds the threads of a runtime that does not refuse it.
+  // DEPTH stops the recursion if the runtime fails to refuse the module.
   const unguarded = `import { startSystem } from '${library}';
 process.env.DEPTH = (process.env.DEPTH ?? '') + '+';
 if (process.env.DEPTH === '+') await startSystem({ spares: 0, children: [{ name: 'a', module: import.meta.url }] });

@@ -1,4 +1,4 @@
-/** What must not compile. Checked by tsc; vitest only sees that the file loads. */
+/** Misuses of the API that must not compile. tsc checks them, and vitest only loads the file. */
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import {

@@ -137,7 +137,7 @@ test('a thread that has ended is shown no more', async () => {
 test('a short lag is shown for a minute, unless a longer one follows', async () => {
   const thread = watched();
   const shown = (): number => dog!.beats().get(0)!.lagMs;
-  /** Seen by one heartbeat. */
+  /** Reports this lag for one heartbeat. */
   const lags = async (lagMs: number): Promise<void> => {
     thread.beat = { ...BEAT, lagMs };
     thread.worked++;

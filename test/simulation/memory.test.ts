@@ -13,7 +13,7 @@ const FAULTS: readonly FaultKind[] = [
   ...(['one-way', 'isolate', 'crash', 'lost-fsync', 'executor-restart', 'replay'] as const),
 ];
 const FAULTS_MS = 10_000;
-/** Signs whatever it is asked to, as if nothing had been lost. */
+/** A mutant that keeps signing as if it had lost no data. */
 const SHAMELESS: Partial<Rules> = { standing: () => 'member', forgot: () => false };
 
 /** `count` of the validators lose their folder, one after the other. */

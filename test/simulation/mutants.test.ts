@@ -8,8 +8,8 @@ import { type RunOptions, run } from '#test/kit/simulator/simulator.ts';
 
 const SEEDS_MAX = 120;
 /**
- * Worlds in which the hardest mutants were caught. They are tried first; when the machine has changed so much that a mutant
- * survives its world, others are searched from the first seed on.
+ * The seeds that caught the hardest mutants, which are tried first. If a mutant survives its seed after a change
+ * to the state machine, the search begins again at the first seed.
  */
 const CAUGHT_AT: { readonly [mutant: string]: number } = {
   'commit by height': 45,
@@ -22,12 +22,12 @@ const CAUGHT_AT: { readonly [mutant: string]: number } = {
   'propose again in the same view': 4,
 };
 const FIRST = 1;
-/** What a wrong vote rule needs to do harm: QCs that few know, and a leader who uses it. */
+/** Faults that expose a wrong voting rule: QCs that few validators know, and a leader that exploits this. */
 const HARSH: readonly FaultKind[] = ['withhold', 'forge', 'drop'];
-/** What a wrong way with the disk needs. */
+/** Faults that expose mistakes in persistence. */
 const CRASHING: readonly FaultKind[] = ['crash', 'lost-fsync', 'delay'];
 
-/** Views that end soon: more of them, and more that few know of. */
+/** Short timeouts give more views, including more that only a few validators see. */
 const HASTY = { viewTimeoutStartMs: 500, viewTimeoutMinMs: 300, viewTimeoutMaxMs: 1_000 };
 
 const worldOf = (seed: number): RunOptions => {

@@ -19,7 +19,7 @@ const optionsOf = (seed: number): RunOptions => {
   };
 };
 
-/** What meets in a run: each two of its faults, its size, and whether one validator is a twin. */
+/** All pairs of a run's parameters, which are its faults, its number of validators and its number of twins. */
 const pairsOf = ({ faults = [], n, twins = [] }: RunOptions): string[] => {
   const circumstances = [...faults, `${n} validators`, `${twins.length} twins`].sort();
   return circumstances.flatMap((one, k) =>
@@ -28,12 +28,12 @@ const pairsOf = ({ faults = [], n, twins = [] }: RunOptions): string[] => {
 };
 
 const DRAWN = 500;
-/** Any two faults meet, any fault meets any size and a twin, and so do a size and a twin. */
+/** The number of pairs to cover: two faults, a fault with a size or a twin count, and a size with a twin count. */
 const PAIRS = (FAULT_KINDS.length * (FAULT_KINDS.length - 1)) / 2 + FAULT_KINDS.length * 5 + 3 * 2;
 
 /**
- * Pairwise testing: a seed runs for the pairs of circumstances that it is the first to bring together, the richest first.
- * Hundreds of seeds in a row would mostly repeat them.
+ * Chooses seeds for pairwise testing, always taking the one that covers the most new pairs. Hundreds of
+ * consecutive seeds would mostly repeat the same pairs.
  */
 const pairwise = (): number[] => {
   const drawn = Array.from({ length: DRAWN }, (_, k) => ({
@@ -54,14 +54,14 @@ const pairwise = (): number[] => {
   return seeds;
 };
 
-/** SIMULATION_SEED and SIMULATION_SEEDS choose others, all in a row: every failure prints its seed. */
+/** SIMULATION_SEED and SIMULATION_SEEDS select a range of consecutive seeds instead. Every failure prints its seed. */
 const seedsOf = ({ SIMULATION_SEED, SIMULATION_SEEDS }: NodeJS.ProcessEnv): number[] => {
   if (SIMULATION_SEED === undefined && SIMULATION_SEEDS === undefined) return pairwise();
   const first = Number(SIMULATION_SEED ?? 1);
   return Array.from({ length: Number(SIMULATION_SEEDS ?? 1) }, (_, k) => first + k);
 };
 
-/** Too calm or too disturbed to prove much. */
+/** Whether a run had enough events and committed enough blocks to be meaningful. */
 const counts = ({ stats }: RunResult): boolean => stats.events >= 5_000 && stats.heights >= 20;
 
 test('seeds of at least three kinds of faults, every two of which meet: no invariant breaks, and everything ends committed', () => {

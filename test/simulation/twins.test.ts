@@ -3,7 +3,7 @@ import { run } from '#test/kit/simulator/simulator.ts';
 import { drawScenario, twinsRun } from '#test/kit/simulator/twins.ts';
 
 const FIRST = Number(process.env.SIMULATION_SEED ?? 1);
-/** Every mutant that twins catch at all, the first of them catches (`test/kit/simulator/mutants.ts`). */
+/** Few scenarios are needed, because the first catches every mutant that twins can catch (`test/kit/simulator/mutants.ts`). */
 const SCENARIOS = Number(process.env.SIMULATION_TWINS ?? 50);
 
 test(`${SCENARIOS} scenarios of one twin among four, two partitions, four views: no fork, no deadlock`, () => {

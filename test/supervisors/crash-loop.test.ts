@@ -13,7 +13,7 @@ const group = (path: string, restarts: number, children: readonly Child[]): Supe
   intensity: { restarts, periodS: 10 },
 });
 
-/** Restarts until the system ends, each crash so long after the start that its supervisor has ordered. */
+/** Counts the restarts until the system fails, if the actor crashes `lifeMs` after each start. */
 const restartsOf = (tree: Supervisor, path: string, lifeMs: number): number => {
   let history = NO_HISTORY;
   for (let restarts = 0, atMs = 0; restarts < 500; restarts++) {

@@ -1,4 +1,4 @@
-/** What code of the program says of failures, and what the supervisors make of it. */
+/** How supervisors apply the directives that a program's decider returns for failures. */
 import { expect, test } from 'vitest';
 import {
   type Directive,

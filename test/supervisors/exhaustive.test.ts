@@ -45,7 +45,7 @@ const supervisor = (
   ...given,
 });
 
-/** Every supervisor with so many actors. */
+/** Generates every supervisor with `size` actors. */
 const flat = function* (size: number): Generator<Supervisor> {
   for (const strategy of STRATEGIES) {
     for (const auto of AUTO) {
@@ -113,7 +113,7 @@ const textOf = ({ running, stop, start, escalated, system }: Outcome): string =>
 type Step = readonly [readonly string[], Reason, number];
 let compared = 0;
 
-/** Where both are after the same steps. */
+/** The state of the OTP model and of our implementation after the same steps. */
 type Standing = {
   readonly model: OtpModel;
   readonly history: History;
@@ -126,7 +126,7 @@ const begin = (tree: Supervisor): Standing => {
   return { model, history: NO_HISTORY, running: new Set(model.running()), steps: [] };
 };
 
-/** Applies one more step to both; what differs is an error that says how to see it again. */
+/** Applies a step to the model and to our implementation. A difference fails with the steps that reproduce it. */
 const compare = (tree: Supervisor, before: Standing, step: Step): Standing => {
   const [paths, reason, atMs] = step;
   const model = before.model.copy();
@@ -154,13 +154,13 @@ const compare = (tree: Supervisor, before: Standing, step: Step): Standing => {
     system: plan.system,
   };
   if (textOf(got) === textOf(want)) return after;
-  // Once, with everything that is needed to see it again; `expect` for each would take minutes.
+  // `expect` is called only on a mismatch, because calling it at every step would take minutes.
   const seen = `${JSON.stringify(after.steps)} in ${JSON.stringify(tree)}`;
   expect(got, seen).toEqual(want);
   return after;
 };
 
-/** One exit, and each exit that can follow it. */
+/** Compares every sequence of up to `depth` exits in each tree. */
 const explore = (trees: Iterable<Supervisor>, depth: number): void => {
   const go = (tree: Supervisor, at: Standing): void => {
     const { model, steps } = at;

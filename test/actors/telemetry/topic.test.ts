@@ -35,7 +35,7 @@ describe('a record of a topic', () => {
     expect(views.map((view) => FLOW.get.destinationPort(view, 0))).toEqual([443, 443, 53]);
     expect(views.map((view) => FLOW.get.firstUs(view, 0) / 1e6 - T)).toEqual([1.5, 2, 0.5]);
     expect(asksOf(views[2]!, 0)?.domain).toBe('example.org');
-    // By these it is found again.
+    // The partition and the offset identify the original record.
     for (const view of views) {
       expect([FLOW.get.fileIndex(view, 0), FLOW.get.originNumber(view, 0)]).toEqual([2, 7]);
     }
@@ -160,7 +160,7 @@ test('a place names all records that were not judged, and no others', () => {
   );
 });
 
-/** A topic in memory; of each partition it gives so many records at once. */
+/** An in-memory topic. A fetch returns up to `atOnce` records of each partition. */
 const topicOf = (partitions: readonly (readonly object[])[], atOnce: number): Bus => ({
   fetch: async (_topic, _group, positions) => {
     const from = partitions.map((_, part) => Math.max(0, positions[part] ?? 0));
@@ -183,13 +183,13 @@ test('partitions are read in the order of time, and after a stop each record com
   const source = config.parse({
     source: { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' },
   }).source as TopicConfig;
-  // One partition has a record each second, the other one a record each minute.
-  // Some are told a minute after their end, and go on before others that were told earlier.
+  // One partition has a record each second, and the other one each minute. Some flows are logged a minute after
+  // they ended, so they are passed on before flows that were logged earlier.
   const often = Array.from({ length: 1_200 }, (_, k) => zeekRecord(k % 25 === 0 ? k - 59.75 : k));
   const seldom = Array.from({ length: 20 }, (_, k) => zeekRecord(60 * k + 0.5));
   const seen: number[] = [];
   let now = T * 1e3;
-  /** Reads until so many flows were judged; the newest two batches are still with the engines then. */
+  /** Reads until `count` flows have been judged. The newest two batches are then still in flight to the engines. */
   const run = async (after: string | undefined, count: number): Promise<string | undefined> => {
     const settings = config.parse({ batchMax: 50, batchDelayMs: 10 });
     const report = { emit: () => undefined, log: () => undefined };
@@ -228,7 +228,7 @@ test('partitions are read in the order of time, and after a stop each record com
   );
 });
 
-/** Reads one partition, a few records at once, and has its flows judged; each is named by its second. */
+/** Reads one partition, a few records per fetch, and has its flows judged. Each flow is identified by its time in seconds. */
 const runOf = (records: readonly object[], after: string | undefined, now: () => number) => {
   const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
   const settings = config.parse({ source, batchMax: 10, batchDelayMs: 10 });

@@ -53,7 +53,7 @@ describe.skipIf(!hasNft)('the agent over nftables (needs root and ip and nft and
   beforeEach(async () => {
     folder = temporaryFolder();
     writeKeyPair(path.join(folder.path, 'agent.pem'));
-    // The chain of the test is committed now.
+    // The agent's clock starts at the commit time of the test's chain.
     const offsetMs = policy.state.committedMs - Date.now();
     now = () => Date.now() + offsetMs;
     agent = await begin();
@@ -116,7 +116,7 @@ describe.skipIf(!hasNft)('the agent over nftables (needs root and ip and nft and
     expect(await heard()).toBe(5);
     const toldMs = now();
     await agent.receive(updateOf(short));
-    // The kernel counts what was left of its time from when it was told.
+    // The kernel counts the remaining lifetime from the moment at which it received the rule.
     const lateMs = now() - toldMs + 150;
     expect(agent.acks()).toEqual(['applied']);
     expect(await heard()).toBe(0);
@@ -132,7 +132,7 @@ describe.skipIf(!hasNft)('the agent over nftables (needs root and ip and nft and
     world.victim.exec('nft', 'flush', 'ruleset');
     const again = await begin();
     expect(await heard()).toBe(0);
-    // The crash may have come before the disk heard that an acknowledgement had arrived: then it is said again.
+    // An acknowledgement is sent again if the crash came before its delivery was recorded on disk.
     await again.receive(updateOf(policy, {}, 'v2'));
     expect(agent.ackIds).toEqual(expect.arrayContaining([...again.ackIds]));
     expect(again.ackIds.length).toBeLessThanOrEqual(1);

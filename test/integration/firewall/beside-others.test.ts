@@ -84,7 +84,7 @@ describe.skipIf(!hasIptables)(
       const before = process.env.PATH;
       for (const program of ['ip6tables-save', 'ip6tables-restore']) {
         const file = path.join(folder.path, program);
-        // Word for word what the program says after a start with ipv6.disable=1.
+        // This is the program's exact message after a boot with ipv6.disable=1.
         const text = `${program} v1.8.9 (legacy): Cannot initialize: Address family not supported by protocol`;
         writeFileSync(file, `#!/bin/sh\necho '${text}' >&2\nexit 1\n`);
         chmodSync(file, 0o755);
@@ -104,7 +104,7 @@ describe.skipIf(!hasIptables)(
         process.env.PATH = before;
         folder.remove();
       }
-      // Its module was loaded.
+      // IPv6 is available now, as if its kernel module had been loaded.
       const found = await reconcile(backend, entries, now);
       expect(found.outcomes).toMatchObject([{ ok: true }, { ok: true }]);
       expect(backend.limitations()).toEqual([]);
@@ -153,7 +153,7 @@ test.skipIf(!hasIptables)(
     const jumps = () => host.exec('nft', 'list chain ip filter INPUT').match(/CYBERMESH/g) ?? [];
     const entries = [banned()];
     await bring(backend, ...entries);
-    // The usual first rule of a firewall that is written for nft. iptables has no words for it.
+    // This is the usual first rule of a native nftables firewall. iptables cannot represent it.
     host.exec('nft', 'add rule ip filter INPUT ct state vmap { established : accept }');
     await backend.restore(entries, now());
     expect(jumps()).toHaveLength(1);

@@ -1,4 +1,4 @@
-/** Times that are longer than what the tools of a firewall take, or forget sooner than they should. */
+/** Durations that exceed what the firewall's tools accept, or for which they keep their state. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
@@ -69,7 +69,7 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
       expect(await heard(1, 60)).toBe(60);
       await pause(3000);
       const again = await heard(1, 60);
-      // One packet a second has come back meanwhile.
+      // Meanwhile the allowance has refilled by one packet per second.
       expect(again).toBeLessThanOrEqual(Math.ceil((now() - sinceMs) / 1000));
     });
   });

@@ -12,7 +12,7 @@ import {
 import { entryOf, KINDS, type Wish } from './backends.ts';
 
 type Family = 4 | 6;
-/** What is sent, and what comes of it: datagrams that arrive of SENT, or how a connection ends. */
+/** A probe and its expected result: how many of the SENT datagrams arrive, or how the connection ends. */
 type Probe = {
   readonly way: 'in' | 'out';
   readonly by: 'udp' | 'tcp';
@@ -31,7 +31,7 @@ const PORT = 8080;
 const LAST_PORT = 65_535;
 const SENT = 4;
 const PASSES = 2;
-/** How long an answer is waited for that must not come, and one that must. */
+/** The timeouts for a probe that should be dropped, and for one that should be answered. */
 const DROPPED_MS = 300;
 const ANSWERED_MS = 5000;
 
@@ -41,7 +41,7 @@ const udp = (way: Probe['way'], host: number, comes: number, port = PORT): Probe
 const tcp = (way: Probe['way'], host: number, comes: string, port = PORT): Probe => ({
   ...{ way, by: 'tcp', host, port, comes },
 });
-/** Hosts 4 and up: as many as `bits` free ones name. */
+/** The network that begins at host 4 and has `free` host bits. */
 const network = (family: Family, free: number): string =>
   `${attackers(family, 4)}/${(family === 4 ? 32 : 128) - free}`;
 const criteria = { attempts_per_window: PASSES, window_s: 3600 };
@@ -166,7 +166,7 @@ for (const { name, family, has, needs, backend: backendIn } of SIDES) {
 
     for (const { title, wish, probes } of CASES) {
       test(`${title}, over IPv${family}`, { concurrent: false }, async () => {
-        // In the place of the one before.
+        // This replaces the policy of the previous test.
         const outcomes = await backend.restore([entryOf(wish(family))], Date.now());
         expect(outcomes).toMatchObject([{ ok: true }]);
         const found: Probe[] = [];

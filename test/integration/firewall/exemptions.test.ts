@@ -1,4 +1,4 @@
-/** Whom a limit on somebody else does not slow: what an operator has allowed, and what `neverBlock` names. */
+/** Senders that an operator has allowed, or that `neverBlock` lists, are exempt from a rate limit on their destination. */
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -34,7 +34,7 @@ const criteria = { attempts_per_window: 3, window_s: 3600 };
 const GATEWAY = { 4: '10.77.0.254', 6: 'fd77::fe' } as const;
 const LINK_LOCAL = '169.254.7.7';
 const FAMILIES = [4, 6] as const;
-/** Hosts of the sender. */
+/** The host numbers of the sender's addresses. */
 const [PARTNER, STRANGER, OF_AGENT, OF_GENESIS] = [1, 2, 4, 8];
 const both = (host: number): string[] => FAMILIES.map((family) => attackers(family, host));
 
@@ -64,7 +64,7 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     gateway.configure('route add 169.254.0.0/16 dev outside');
     const chain = `chain out { type filter hook output priority 0; udp dport ${REFLECTED} udp sport set 123; }`;
     world.attacker.exec('nft', `table inet reflector { ${chain}; }`);
-    // Neighbours are found before anything is counted.
+    // Neighbour discovery must finish before packets are counted.
     await vi.waitUntil(async () => (await fate(PARTNER)) === 'passes', PATIENCE_MS);
   });
   afterAll(() => world?.remove());
@@ -86,7 +86,7 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     const flow = { from, to: GATEWAY[from.includes(':') ? 6 : 4], port };
     return fateOf(await arrivals(world.attacker, gateway, flow, SENT));
   };
-  /** One word where both families fare alike, to the gateway and through it. */
+  /** Probes over IPv4 and IPv6, to the gateway and through it. Returns the distinct outcomes, so one word if all agree. */
   const fate = async (host: number, port = PORT): Promise<string> => {
     const ways = both(host).flatMap((from) => [received(from, port), forwarded(from, port)]);
     return [...new Set(await Promise.all(ways))].join();
@@ -121,7 +121,7 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
         expect(await fates()).toEqual(exempt);
         expect(await fate(PARTNER, REFLECTED)).toBe('passes');
         expect(await fate(3, REFLECTED)).toBe('limited');
-        // Every genesis protects it, so every attacker would know what to forge.
+        // Link-local addresses are not exempt. Every genesis protects them, so any attacker would know to spoof one.
         expect(await received(LINK_LOCAL)).toBe('limited');
 
         await agent.close();

@@ -1,6 +1,6 @@
 /**
- * The harm matrix: whatever the attack, clients fare no worse with the policy against it than with the kernel alone, neither
- * while it lasts nor after it. `node bench/harm.ts` prints the figures.
+ * The harm matrix checks that, during and after each attack, clients do no worse with the policy than without it.
+ * `node bench/harm.ts` prints the figures.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
@@ -8,11 +8,11 @@ import { beginDownload, measureRow, ROWS } from '#test/kit/harm/matrix.ts';
 import { type HarmScene, harmScene } from '#test/kit/harm/scene.ts';
 import { KINDS } from './backends.ts';
 
-/** Forged packets. */
+/** Forged packets per second. */
 const PER_S = 1000;
-/** Of what the kernel alone gives. */
+/** The lowest acceptable result, as a fraction of the result without a policy. */
 const LEAST = 0.95;
-/** Speed depends on what else the machine does, too. A limit that harms a download leaves it a fiftieth. */
+/** This bound is loose because speed depends on the machine's load. A harmful limit slows a download to a fiftieth. */
 const LEAST_SPEED = 0.25;
 
 for (const { name: backendName, has, needs, backend: backendIn } of KINDS) {

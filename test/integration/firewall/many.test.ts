@@ -1,4 +1,4 @@
-/** Ten thousand policies: how fast is measured by bench/enforcement.ts, that they are right is shown here. */
+/** Enforcement is correct with ten thousand policies. bench/enforcement.ts measures its speed. */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -41,7 +41,7 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
       const ids = desired.map((one) => one.id).toSorted();
       const backend = backendIn(world.victim);
       expect(await inForce(backend)).toEqual([]);
-      // A new agent knows them when it has been told what is committed; the kernel kept them all the while.
+      // A new backend lists no policies before `restore`, but the kernel has kept enforcing them.
       expect(await heard()).toBe(0);
       const first = await backend.restore(desired, Date.now());
       expect(first.filter((one) => !one.ok)).toEqual([]);

@@ -1,4 +1,4 @@
-/** Real packets between namespaces: before a policy they arrive, under it they do not, after it they do. */
+/** Real packets between namespaces are dropped while a policy is in force, and arrive before and after that. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
@@ -18,7 +18,10 @@ const PORT = 8080;
 const OTHER = 9090;
 const SENT = 5;
 const CONNECT_MS = 300;
-/** Mostly waits: each backend and family has a scene of its own, side by side; what shares a scene takes turns. */
+/**
+ * These tests mostly wait, so each backend and IP family runs concurrently in its own namespaces. Tests that share
+ * namespaces run in sequence.
+ */
 const IN_TURN = { concurrent: false };
 const SIDES = KINDS.flatMap((kind) => ([4, 6] as const).map((family) => ({ ...kind, family })));
 
@@ -43,7 +46,7 @@ for (const { name, family, has, needs, lateMs, backend: backendIn } of SIDES) {
       await bring(backend, ...entries);
       return entries;
     };
-    /** Datagrams of SENT that reach the victim from one of the attacker's addresses. */
+    /** Counts how many of the SENT datagrams from one of the attacker's addresses reach the victim. */
     const inward = (family: 4 | 6, host = 1, port = PORT): Promise<number> => {
       const from = attackers(family, host);
       return arrivals(world.attacker, world.victim, { from, to: VICTIM[family], port }, SENT);

@@ -1,4 +1,4 @@
-/** The SYN proxy of a limit changes nothing about which connections come about. */
+/** The SYN proxy of a rate limit does not change which connections succeed. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
@@ -31,7 +31,10 @@ const THEIRS = `table inet theirs {
   }
 }`;
 
-/** Commands that make a client known just before its ACK meets our rules, as its other connection would; and those that end that. */
+/**
+ * For each backend, a command that marks a client as known just before its ACK reaches our rules, as a parallel
+ * connection would, and a command that undoes this.
+ */
 const OVERTAKING: { readonly [backend: string]: readonly [string, string] } = {
   nftables: [
     `nft 'table inet cybermesh { chain overtaking { type filter hook prerouting priority 0
@@ -64,7 +67,7 @@ for (const { name, has, needs, backend: backendIn, shown } of KINDS) {
     });
     afterAll(() => world?.remove());
 
-    /** Over both families. Each test has senders of its own, because a client that is known passes the proxy. */
+    /** Connects over IPv4 and IPv6. Each test uses its own senders, because a known client bypasses the proxy. */
     const connects = async (sender: number, port: number, timeoutMs = 5000) => {
       const outcomes: unknown[] = [];
       for (const family of FAMILIES) {
@@ -73,7 +76,7 @@ for (const { name, has, needs, backend: backendIn, shown } of KINDS) {
       }
       return outcomes;
     };
-    /** Connections that services have got, of the host or behind it. The proxy alone also makes a client believe in one. */
+    /** Counts the connections that reached a service. A client's success proves nothing, because the proxy completes the handshake. */
     const accepted = (side = world.gateway!): number => {
       const [names = '', values = ''] = side.exec('grep', 'Tcp:', '/proc/net/snmp').split('\n');
       return Number(values.split(' ')[names.split(' ').indexOf('PassiveOpens')]);

@@ -95,7 +95,7 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
       expect(halfOpen()).toBeLessThan(20);
       const tracked = scene.world.victim.exec('cat', '/proc/sys/net/netfilter/nf_conntrack_count');
       expect(Number(tracked)).toBeLessThan(200);
-      // Without the policy the host remembers everybody who never answers.
+      // Without the policy, the flood leaves half-open connections on the host.
       await backend.clear();
       await flood();
       expect(halfOpen()).toBeGreaterThan(200);

@@ -1,4 +1,4 @@
-/** The kernel stays as committed: drift, crashes, what others own, what the machine lacks. */
+/** The kernel's rules match the committed policies despite drift, crashes, other programs' rules and missing features. */
 
 import { spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -209,7 +209,7 @@ for (const { name, has, needs, backend: backendIn, shown } of KINDS) {
         const ended = new Promise((resolve) => child.on('close', resolve));
         await new Promise((resolve) => child.stdout.once('data', resolve));
         await pause(killMs);
-        // The agent and whatever nft or ipset it has running.
+        // This kills the process group, including any running nft or ipset.
         process.kill(-child.pid!, 'SIGKILL');
         await ended;
         const desired = [blocked(), network(), ...hosts(50, 5000)];
@@ -227,7 +227,7 @@ for (const { name, has, needs, backend: backendIn, shown } of KINDS) {
       const before = process.env.PATH;
       const programs = ['nft', 'ipset', 'iptables-save', 'iptables-restore'];
       for (const program of programs) {
-        // As it runs in a process that was not given the capability.
+        // The wrapper runs the program without CAP_NET_ADMIN.
         const file = path.join(folder.path, program);
         const words = 'setpriv --bounding-set -net_admin --inh-caps -net_admin';
         writeFileSync(file, `#!/bin/sh\nPATH=${before}\nexec ${words} ${program} "$@"\n`);

@@ -179,7 +179,7 @@ test('with the kill switch on, a restart takes away what was in force', async ()
   expect(world.names()).toEqual([]);
 });
 
-/** Words for a command that make the agent of config/local.yaml this one. */
+/** Command-line arguments that give the agent of config/local.yaml the settings of this test. */
 const words = (): string[] => {
   const { kubeconfig, namespaces, clusterNetworks } = settings().kubernetes;
   return [

@@ -1,4 +1,4 @@
-/** NetworkPolicies through the official client, against an API server that keeps its rules. */
+/** NetworkPolicies are written through the official client to a simulated API server. */
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
@@ -78,7 +78,7 @@ test('nothing is written before the server has agreed to all of it in a dry run'
     expect(query.get('force')).toBe('false');
   }
   const before = JSON.stringify(api.policies.list());
-  // An admission webhook that says no to the last of them.
+  // An admission webhook rejects the last object.
   api.before = ({ verb, name, query }) =>
     verb === 'patch' && query.get('dryRun') === 'All' && name.includes('-out-')
       ? { status: 422, reason: 'Invalid', message: 'denied by the webhook of somebody' }
@@ -93,7 +93,7 @@ test('a deletion that the server refuses in the dry run leaves every object wher
   const { api } = world;
   await bring(backend, entryOf({ target: { ips: [ATTACKER] } }));
   const before = JSON.stringify(api.policies.list());
-  // The deletions go to the server one after the other, and it says no to the last of them.
+  // The deletions are sent one at a time, and the server rejects the last one.
   api.before = (asked) =>
     asked.verb === 'delete' && isDryRun(asked) && asked.name.includes('-out-')
       ? { status: 403, reason: 'Forbidden', message: 'denied by the webhook of somebody' }
@@ -159,7 +159,7 @@ test('a policy for one namespace says nothing to the pods of another', async () 
 test('what was left by an agent that is no more is over at its next start', async () => {
   const [long, short] = [blocked(), entryOf({ target: { ips: [FRIEND] }, ttlMs: 5 })];
   await bring(backend, long, short);
-  // Nobody takes it out while the agent is dead.
+  // Nothing removes the block while the agent is down.
   expect(world.reaches(FRIEND)).toBe(false);
   const again = world.backend();
   const outcomes = await again.restore([long, short], short.expiresMs + 1);

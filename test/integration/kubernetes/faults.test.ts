@@ -1,4 +1,7 @@
-/** An API server that says no, is slow, is not there, or is somebody else: named, retried within bounds, mended. */
+/**
+ * The API server refuses requests, is slow, is down or has the wrong identity. The backend reports it, retries
+ * within bounds and recovers.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
@@ -30,7 +33,7 @@ afterEach(() => world.close());
 const isWrite = ({ verb, query }: Asked): boolean => verb === 'patch' && !query.has('dryRun');
 const tried = async (by: Backend = backend) => (await by.change([blocked()], [], now()))[0];
 
-/** So often, each time that `when` holds. */
+/** Makes the next `times` requests that match `when` fail. */
 const failing = (fault: Fault, times: number, when: (asked: Asked) => boolean): void => {
   let left = times;
   world.api.before = (asked) => (when(asked) && left-- > 0 ? fault : undefined);
@@ -74,7 +77,7 @@ test('what access.yaml grants is enough for everything that the agent does', asy
   for (const { group, plural } of OTHER_KINDS) api.cluster.others[`${group}/${plural}`] = 0;
   const refused: string[] = [];
   api.may = ({ verb, resource }) => {
-    // Anybody who is known may ask which API groups there are (system:discovery).
+    // Every authenticated user may list the API groups (system:discovery).
     if (resource === 'apis') return true;
     const wanted = `${verb} ${resource.includes('/') ? resource : `/${resource}`}`;
     if (!grants.has(wanted)) refused.push(wanted);
@@ -239,7 +242,7 @@ test('a restart while the server is away lifts nothing: what stands goes on unti
   expect(await inForce(again)).toEqual([next.id]);
   const found = await reconcile(again, [...entries, next], now);
   expect(codes(found.outcomes)).toEqual(['applied', 'applied', 'applied']);
-  // Nobody tells of the end of what was never said to be in force.
+  // After a failed restore nobody asks for a policy's removal, so the backend must expire it by itself.
   failing({ status: 403 }, 1, ({ verb }) => verb === 'list');
   await again.restore(entries, now());
   await again.change([], [], entries[1]!.expiresMs);

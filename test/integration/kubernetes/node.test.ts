@@ -1,4 +1,4 @@
-/** What a whole node has agreed on, read from its disk: an agent brings it into force for pods, with the proofs as they are. */
+/** An agent enforces for pods the policies that a real node has committed. They are read from its disk with their original proofs. */
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readGenesisFile } from '#actors/replica/genesis-create.ts';
@@ -27,10 +27,10 @@ test('attackers are shut out of the pods; what a NetworkPolicy cannot do is ackn
     const { policyId, timestamp } = event.value;
     return { policyId, value, rule, atMs: timestamp * 1000 };
   });
-  // On a busy machine several validators tell of one policy, which is acknowledged once.
+  // On a busy machine several validators publish the same policy, which is acknowledged only once.
   const updates = [...new Map(told.map((one) => [one.policyId, one])).values()];
   const dropped = updates.flatMap(({ rule }) => (rule.action === 'drop' ? rule.target.ips! : []));
-  // By the settings the first of them is an address of the cluster.
+  // The settings will declare the first address to be one of the cluster's own.
   const [own, ...others] = dropped;
   expect(others.length).toBeGreaterThan(1);
   expect(dropped.length).toBeLessThan(updates.length);
@@ -52,7 +52,7 @@ test('attackers are shut out of the pods; what a NetworkPolicy cannot do is ackn
   });
   await agent.receive(...updates.map(({ value }) => value));
   expect(dropped.filter((one) => !world.reaches(one))).toEqual(others);
-  // Of another network than all who attacked.
+  // This address is in none of the attackers' networks.
   expect(world.reaches('198.51.100.9')).toBe(true);
   const acks = agent.acks().toSorted();
   const refused = updates.length - others.length;

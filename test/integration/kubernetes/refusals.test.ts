@@ -1,4 +1,7 @@
-/** What a NetworkPolicy cannot do is said and not written: beside others' policies, on plugins, for rules. */
+/**
+ * The backend refuses, with a reason, what a NetworkPolicy cannot enforce because of other policies, the network
+ * plugin or the rule itself.
+ */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
@@ -97,7 +100,7 @@ describe('beside a policy of somebody else for the same pods', () => {
     await bring(backend, ...entries);
     const { policies } = world.api;
     policies.put('web', 'theirs', stranger(CLOSED), 'kubectl');
-    // Ours lets in what theirs shuts out.
+    // NetworkPolicies are additive, so ours admits traffic that theirs would block.
     expect(world.reaches(FRIEND)).toBe(true);
     const found = await reconcile(backend, entries, now);
     expect(found.missing.map(({ id }) => id)).toEqual([entries[0]!.id]);
@@ -365,7 +368,7 @@ test('beyond the exceptions that are allowed policies fail by name, and the earl
     false,
     true,
   ]);
-  // Ports count for more.
+  // A policy with ports counts as several exceptions.
   const wide: Wish = { target: { ips: [ATTACKER], ports: [22], direction: 'ingress' } };
   expect(codes(await tight.restore([entryOf(wide)], now()))).toEqual(['not-enforceable']);
 });

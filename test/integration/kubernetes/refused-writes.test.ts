@@ -81,7 +81,7 @@ test('policies that are spread over several objects stay in force when a write i
   ).toEqual([]);
 });
 
-/** Each policy weighs so much that seven fill an object. */
+/** These policies have so many ports that seven of them fill one object. */
 const heavy = (...ips: readonly string[]): readonly Entry[] => {
   const ports = Array.from({ length: 64 }, (_, k) => 80 + 2 * k);
   return ips.map((ip) => entryOf({ target: { ips: [ip], ports, direction: 'ingress' } }));

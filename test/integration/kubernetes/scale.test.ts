@@ -1,4 +1,4 @@
-/** Many policies, and agents that die among them. */
+/** Many policies, and agents that are killed while they write them. */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -12,7 +12,7 @@ import { codes, type Setting, setting } from './setting.ts';
 const FRIEND = '198.51.100.1';
 const COUNT = 10_000;
 const now = (): number => Date.now();
-/** No two are neighbours: each is an exception of its own. */
+/** No two addresses are adjacent, so each needs its own `except` entry. */
 const address = (k: number): string => `100.${64 + (k >> 14)}.${(k >> 7) & 127}.${(k & 127) * 2}`;
 const hosts = (count: number) =>
   Array.from({ length: count }, (_, k) =>
@@ -37,7 +37,7 @@ test('10,000 policies are applied, listed, restored by another process and remov
     expect(outcomes.filter((one) => !one.ok)).toEqual([]);
   }
   expect(await inForce(backend)).toHaveLength(COUNT);
-  // At least half full each, the base apart.
+  // Apart from the base policy, the objects are at least half full on average.
   expect(world.names().length).toBeLessThanOrEqual(COUNT / 500 + 1);
   for (const k of [0, 1, 127, 128, 5000, 9999]) {
     expect(world.reaches(address(k))).toBe(false);
@@ -78,7 +78,7 @@ test('an agent killed at any write shuts nobody else out, and a restart makes ev
     api.before = (asked) => {
       const isWrite = asked.verb !== 'list' && asked.verb !== 'get' && !isDryRun(asked);
       if (isWrite && ++writes === fatal) child.kill('SIGKILL');
-      // What was on its way when it died may yet arrive.
+      // Writes that were in flight when the agent died may still arrive.
       return isWrite && writes > fatal ? 'reset' : undefined;
     };
     await ended;

@@ -49,7 +49,7 @@ const count = (table: string): Promise<number> => number(`SELECT count(*) AS n F
 
 const dump = (): Promise<string> => dumpOf(database);
 
-/** Takes out every row. To make all tables anew costs more than most tests; one that changes them wipes the server. */
+/** Deletes all rows, because recreating the tables takes longer than most tests. A test that changes the schema wipes the server. */
 const empty = async (): Promise<void> => {
   const { rows } = await database.query(
     "SELECT tablename FROM pg_tables WHERE schemaname = 'public' AND tablename <> 'schema_migrations'",

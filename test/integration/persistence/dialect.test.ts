@@ -18,7 +18,7 @@ const chainFolder = freshFolder();
 let server: SqlServer;
 let chain: CommittedChain;
 
-/** Every text that any client sends while `work` runs. */
+/** Collects the SQL statements that any client sends while `work` runs. */
 const sentDuring = async (work: () => Promise<void>): Promise<Set<string>> => {
   const sent = new Set<string>();
   const original = pg.Client.prototype.query;
@@ -38,7 +38,7 @@ const sentDuring = async (work: () => Promise<void>): Promise<Set<string>> => {
 
 /** Everything that a projector does: opening, writing, comparing, acknowledging, its lease, a rebuild, an end. */
 const everything = async (): Promise<void> => {
-  // Of several hosts, each is asked whether it takes writes.
+  // With several hosts in the URL, the client also asks whether a host accepts writes.
   const { host } = new URL(server.settings.url);
   const { commands, close } = await sqlAdapter(
     server.settings.url.replace(host, `${host},${host}`),

@@ -65,7 +65,7 @@ const resumedAt = async (committed: readonly number[]): Promise<readonly number[
   return positions.length === 0 ? committed : positions;
 };
 
-/** All of these have begun before any of them goes on; later calls pass. */
+/** A barrier that blocks its callers until `parties` of them have arrived. Later calls pass at once. */
 const meeting = (parties: number): (() => Promise<void>) => {
   let missing = parties;
   let release = (): void => {};
@@ -214,7 +214,7 @@ describe.skipIf(!hasPostgres)(`several projectors on one server ${NEEDS_POSTGRES
     const writer = fenced(a, claimed.lease, 1);
     const order: string[] = [];
     await writer.transaction(async (client) => {
-      // Its own renewal lasts a millisecond: another may take it as soon as the row is free.
+      // The writer renews its lease for only a millisecond, so only the row lock holds the other claimant back.
       void claimLease(b, 'b', 60_000).then(() => order.push('taken'));
       await client.query('SELECT pg_sleep(0.3)');
       order.push('written');

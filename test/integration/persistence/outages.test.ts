@@ -24,7 +24,7 @@ import {
 let server: PostgresServer;
 let chain: CommittedChain;
 
-/** Opens with this URL: the messages, and everything that was said. */
+/** Opens the database at this URL, and returns the adapter's messages and its log. */
 const opening = async (url: string, settings = {}) => {
   const { commands, close, mailbox, said } = await sqlAdapter(url, settings);
   await commands.open(null);
@@ -42,7 +42,7 @@ const urlWith = (parts: Partial<URL>, search: { readonly [name: string]: string 
   return url.href;
 };
 
-/** A certificate that is its own authority, for a user of that name. */
+/** A self-signed client certificate for this user. */
 const clientCertificate = (name: string): { readonly cert: string; readonly key: string } => {
   const folder = mkdtempSync(join(tmpdir(), 'cybermesh-'));
   chmodSync(folder, 0o755);
@@ -53,7 +53,7 @@ const clientCertificate = (name: string): { readonly cert: string; readonly key:
   return { cert, key };
 };
 
-/** Whoever writes to this table waits, until the server is killed. */
+/** Locks the table, so that writers block until the server is killed. */
 const keepWaiting = async (table: string): Promise<void> => {
   const client = new pg.Client({ connectionString: server.url });
   client.on('error', () => undefined);
@@ -253,7 +253,7 @@ describe.skipIf(!hasPostgres)(`outages of a server ${NEEDS_POSTGRES}`, () => {
       server.execute(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'changing'",
       );
-    /** Tries to write until the reason is the expected one: the cut itself is another. */
+    /** Retries a write until it fails for this reason. The first attempt may report only the lost connection. */
     const refusedAs = async (reason: RegExp): Promise<void> => {
       const attempt = async (): Promise<string> => {
         await commands.project(chain.read(3, 1));
@@ -266,7 +266,7 @@ describe.skipIf(!hasPostgres)(`outages of a server ${NEEDS_POSTGRES}`, () => {
     await cut();
     await refusedAs(/the password is refused: correct it in passwordFile/);
     writeFileSync(passwordFile, 'second\n');
-    // Somebody else's certificate of the same name.
+    // The server gets a different certificate for the same host name.
     const other = await postgresServer();
     for (const name of pair) {
       writeFileSync(join(data, name), readFileSync(join(dirname(other.certificate), name)));
@@ -314,7 +314,7 @@ describe.skipIf(!hasPostgres)(`outages of a server ${NEEDS_POSTGRES}`, () => {
     await server.wipe();
     const fresh = await openDatabase(server.settings);
     await projectBlocks(fresh, chain.read(1));
-    // The genesis row is the adapter's.
+    // Only the adapter writes the genesis row, so the comparison leaves it out.
     const alone = await dumpOf(fresh);
     expect(killed.replace(/\["genesis",.*\]$/, '')).toBe(alone.replace(/\["genesis",.*\]$/, ''));
     await fresh.close();

@@ -21,7 +21,7 @@ describe.skipIf(!canRun)('behind a pooler (needs postgres and pgbouncer)', () =>
   let server: PostgresServer;
   let folder: ReturnType<typeof temporaryFolder>;
 
-  /** Starts one with this additional setting, and resolves to its URL. */
+  /** Starts PgBouncer with this additional setting, and resolves to its URL. */
   const pooler = async (setting = ''): Promise<string> => {
     const url = new URL(server.url);
     url.port = String(await freePort());
@@ -39,7 +39,7 @@ describe.skipIf(!canRun)('behind a pooler (needs postgres and pgbouncer)', () =>
       setting,
     ];
     writeFileSync(file, `${lines.join('\n')}\n`);
-    // It refuses to stay root.
+    // PgBouncer refuses to run as root.
     const user = process.getuid?.() === 0 ? ['--user=postgres'] : [];
     const running = launch('pgbouncer', [...user, file]);
     poolers.push(running);

@@ -39,7 +39,7 @@ test(`either end killed at random moments: at most the message in hand is lost, 
     const side = next(2);
     await ends[side]!.terminate();
     sweep.bury(side);
-    lost++; // the message in hand
+    lost++; // The message in progress may be lost.
     const before = Atomics.load(counts, 1);
     ends[side] = await spawn(roles[side]!, data);
     const open = sweep.pass();
@@ -57,14 +57,14 @@ test(`either end killed at random moments: at most the message in hand is lost, 
   await Promise.all(ends.map((e) => e.terminate()));
   sweep.bury(0);
   sweep.bury(1);
-  // What the producer had written whole is not lost with it: its successor publishes that.
+  // The producer's successor publishes the records that were completely written.
   const lastEnds = { index: 0, from: 0, to: 1 };
   new Lane(lane, lastEnds, openWakers(wakers)).resume();
   expect(counts[2]).toBe(0);
   const unread = laneView(lane).depth();
   expect(counts[0]! - counts[1]! - unread).toBeLessThanOrEqual(lost + ends.length);
   for (let k = 0; k < 3; k++) sweep.pass();
-  // What stands unread in the lane still holds its slabs.
+  // Unread records in the lane still hold their slabs.
   const { refs } = arenaTable(arena);
   const counted = (): number => refs.reduce((n, r) => n + r, 0);
   const reader = new Lane(lane, lastEnds, openWakers(wakers));
@@ -74,7 +74,7 @@ test(`either end killed at random moments: at most the message in hand is lost, 
     reader.take(at);
   }
   expect(counted()).toBeGreaterThanOrEqual(waiting);
-  // And nothing else does: the reader took part in none, so with the records passed all are free.
+  // The reader took no references of its own, so all slabs are free once the records are consumed.
   for (let k = 0; k < 3; k++) sweep.pass();
   expect(counted()).toBe(0);
 });

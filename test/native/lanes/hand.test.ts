@@ -56,7 +56,7 @@ test('a delivery is known by its number, wherever its sender writes it again', (
   take(h, 2, 640);
   h.delivers(7);
   h.blame();
-  take(h, 2, 640); // the same place, another message
+  take(h, 2, 640); // This is another message at the same position.
   h.done();
   take(h, 2, 704);
   h.delivers(6);

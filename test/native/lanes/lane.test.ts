@@ -21,7 +21,7 @@ const SEED = 20_261_220;
 
 const declaration = { item: { n: u32, body: blob }, ask: question({ n: u32 }, { n: u32 }) };
 const protocol = compile(declaration satisfies Declaration);
-/** The step that sends. */
+/** The span id of the sending step. */
 let span = 1;
 const envelope = (room = 0): Envelope => ({
   room,
@@ -57,7 +57,7 @@ const send = (lane: Lane, n: number, size: number, room = 0): boolean =>
   !lane.full() &&
   protocol.send(lane, { kind: 'item', n, body: bodyOf(n, size) } as never, envelope(room), 0);
 type Item = { readonly n: number; readonly body: Uint8Array };
-/** Where the record stood that was received last. */
+/** The position of the last record received. */
 let position = 0;
 const receive = (lane: Lane): Item | undefined => {
   const at = lane.peek();
@@ -115,7 +115,7 @@ test('against a model: nothing lost, doubled, torn or out of order, nobody aslee
   fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 12 }), limits, (script, depthMax, limit) => {
       const shared = memoryBefore(limit);
-      /** Size of what a producer waits with that sleeps until the lane wakes it. */
+      /** The size of the message with which the producer is blocked until the lane wakes it. */
       let asleep: number | undefined;
       const alarm: Wakers = {
         ...wakers,
@@ -128,7 +128,7 @@ test('against a model: nothing lost, doubled, torn or out of order, nobody aslee
       let consumer = open();
       const visible: Item[] = [];
       let pending: (Item & { readonly span: number })[] = [];
-      /** The last one received, while its room has not been given back. */
+      /** The last message received, until its space is released. */
       let inHand: { readonly item: Item; readonly position: number } | undefined;
       let n = 0;
       const check = (got: Item | undefined): void => {
@@ -151,12 +151,12 @@ test('against a model: nothing lost, doubled, torn or out of order, nobody aslee
             attempt(step.size);
             break;
           case 'send or wait': {
-            asleep = undefined; // if it slept, something else has roused it
+            asleep = undefined; // If the producer was asleep, something else has woken it.
             const again = (): boolean => attempt(step.size, producer.quarter);
             if (again()) break;
             producer.publish();
             visible.push(...pending.splice(0));
-            // While its reader stands still it tries once more at most.
+            // While the consumer makes no progress, the producer retries at most once.
             if (producer.stall() && (again() || producer.stall())) {
               expect(pending).toHaveLength(1);
             } else asleep = step.size;
@@ -181,7 +181,7 @@ test('against a model: nothing lost, doubled, torn or out of order, nobody aslee
             pending = pending.filter((item) => item.span !== span);
             span++;
             break;
-          case 'put back': // the consumer died of what it had in hand
+          case 'put back': // The consumer crashed on its current message.
             if (inHand === undefined) break;
             expect(laneView(shared).rewind(inHand.position)).toBe(true);
             consumer = open();
@@ -189,7 +189,7 @@ test('against a model: nothing lost, doubled, torn or out of order, nobody aslee
             visible.unshift(inHand.item);
             inHand = undefined;
             break;
-          case 'new producer': // what was written is not lost with its predecessor
+          case 'new producer': // It publishes what its predecessor had written.
             producer = open();
             producer.resume();
             visible.push(...pending.splice(0));
@@ -265,7 +265,7 @@ test('what has been refused is not tried again before the consumer has moved, ho
   const shared = memory();
   const producer = end(shared);
   const consumer = end(shared);
-  // Half of the lane is free, but the end of it is shorter than the record, which would begin anew at the beginning.
+  // Half of the lane is free, but the record does not fit before the end of the ring and would have to wrap around.
   const large = 4 * 128 - 4 * HEADER_WORDS - 16;
   for (let k = 0; k < 3; k++) expect(send(producer, k, large)).toBe(true);
   expect(send(producer, 3, 150)).toBe(true);
@@ -327,7 +327,7 @@ test('a consumer that died after a wrap with nothing behind it does not strand t
   producer.publish();
   expect(receive(dying)).toBeUndefined();
   dying.release();
-  // The next one begins at the cursor: behind what was given back it would read what is not there any more.
+  // The next consumer starts at the cursor. If that lagged behind the head, it would read space that has been released.
   expect(laneView(shared).cursor()).toBe(laneView(shared).head());
   const next = end(shared);
   next.recover();
@@ -342,8 +342,8 @@ test('what a step wrote under later spans is taken back with it, what earlier st
     const own = { ...envelope(), span1, traced };
     protocol.send(lane, { kind: 'item', n, body: bodyOf(n, 0) } as never, own, 0);
   };
-  sendAs(0, 0x7ffffffe, false); // its span is known also where no trace is carried
-  sendAs(1, 0x80000000 | 0, false); // the step's own span is 0x7fffffff: they wrap
+  sendAs(0, 0x7ffffffe, false); // A record has its span even without a trace.
+  sendAs(1, 0x80000000 | 0, false); // The step's own span is 0x7fffffff, and span ids wrap around.
   sendAs(2, 0x7fffffff);
   lane.retract(5, 0x7fffffff);
   lane.publish();
@@ -373,7 +373,7 @@ test('what an actor tells itself is there at once, without a publishing', () => 
   const receiving = end(shared);
   receiving.twin = sending;
   send(sending, 1, 0);
-  expect(receive(receiving)).toBeUndefined(); // the shell has not heard of it
+  expect(receive(receiving)).toBeUndefined(); // The lane is not marked as dirty yet.
   sending.dirty = true;
   expect(receive(receiving)?.n).toBe(1);
   expect(receive(receiving)).toBeUndefined();

@@ -41,7 +41,7 @@ test('a permission that was used is not given again by whoever has not heard of 
   const register = fresh();
   register.grant(0, true, 0);
   expect([register.claim(0), register.claim(0)]).toEqual([true, false]);
-  // The crash is still on its way to the supervisor, which looks at its history without it.
+  // The supervisor has not received the crash yet, so it grants a restart from an outdated history.
   register.grant(0, true, 0);
   expect(register.claim(0)).toBe(false);
   register.grant(0, true, register.claims(0));

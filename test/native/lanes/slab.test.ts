@@ -135,7 +135,7 @@ test('a thread that waits for slabs is woken when one comes back', () => {
 test('a slab that its sender took and never wrote of is found by the second sweep after the death', () => {
   const s = scene();
   s.sender.take();
-  expect(s.sweep.pass()).toBe(0); // it lives: its ledger counts
+  expect(s.sweep.pass()).toBe(0); // The sender is alive, so the references in its ledger count.
   s.sweep.bury(0);
   expect(s.sweep.pass()).toBe(1);
   expect(s.refs()).not.toEqual([0, 0, 0, 0]);
@@ -147,7 +147,7 @@ test('a slab that its sender took and never wrote of is found by the second swee
 test('what was written and not published stays for the next incarnation to publish', () => {
   const s = scene();
   s.send(0, { kind: 's', rows });
-  expect(s.refs()).toEqual([2, 0, 0, 0]); // the record's, and that of the step
+  expect(s.refs()).toEqual([2, 0, 0, 0]); // The record and the step each hold a reference.
   s.sweep.bury(0);
   for (let k = 0; k < 3; k++) s.sweep.pass();
   expect(s.refs()).toEqual([1, 0, 0, 0]);
@@ -187,7 +187,7 @@ test('a slab that was given to somebody else between two sweeps is left alone', 
   s.send(0, { kind: 'b', bytes: rows });
   s.sweep.bury(0);
   s.sweep.pass();
-  // Meanwhile it came free and was taken again: another generation.
+  // Meanwhile the slab is freed and taken again, which changes its generation.
   for (const [k, n] of s.refs().entries()) for (let r = 0; r < n; r++) s.sender.drop(k);
   while (s.sender.take() !== 0);
   s.sweep.bury(0);

@@ -30,7 +30,7 @@ const TIMES = 3_000;
 test('who dozes is woken at once; whom nobody wakes is still armed afterwards', async () => {
   const memory = new SharedArrayBuffer(wakersBytes(2));
   const wakers = openWakers(memory);
-  wakers.join(); // for the thread
+  wakers.join(); // This registers the worker below.
   const thread = new Worker(new URL('./fixtures/dozer.ts', import.meta.url), {
     workerData: { memory, thread: 1, spanMs: 60_000, times: TIMES },
   });
@@ -38,7 +38,7 @@ test('who dozes is woken at once; whom nobody wakes is still armed afterwards', 
   thread.once('message', (told) => {
     outcomes = told;
   });
-  // Some come while the thread is about to fall asleep, some while it sleeps.
+  // Some wake-ups arrive just before the thread sleeps, and some while it sleeps.
   await until(() => {
     for (let k = 0; k < 1000; k++) wakers.wake(1);
     return outcomes !== undefined;

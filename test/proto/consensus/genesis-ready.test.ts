@@ -88,7 +88,7 @@ test('a certificate is a quorum of distinct members that attest exactly this, ga
 
 const byId = (one: Parameters<typeof idOfKey>[0], other: Parameters<typeof idOfKey>[0]): number =>
   idOfKey(one) < idOfKey(other) ? -1 : 1;
-/** The signature of the last is that of another. */
+/** Gives the last attestation the signature of the first. */
 const forged = ({ attestations }: GenesisCertificate): GenesisCertificate['attestations'] =>
   attestations.map((one, at) =>
     at === 2 ? { ...one, signature: attestations[0]!.signature } : one,

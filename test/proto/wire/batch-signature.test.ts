@@ -1,4 +1,4 @@
-/** Messages that were signed together: each is believed alone, and none of them in the place of another. */
+/** Messages that were signed as a batch can each be verified alone, and none can be substituted for another. */
 import { createHash, createPublicKey, verify as verifyWith } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -24,7 +24,7 @@ const ACK = 'policy-ack';
 const SENDER = { [POLICY]: KEYS.validator, [ACK]: KEYS.enforcer } as const;
 
 const outcome = (kind: BatchKind, bytes: Uint8Array, verify = verifyControl): string => {
-  // A memory of its own for each: nothing is known from the test before.
+  // A copy of `crypto` has its own verification cache, so earlier calls have no effect.
   const result = verify(kind, bytes, { crypto: { ...crypto }, roleOf });
   return result.ok ? 'accepted' : result.error.code;
 };
@@ -115,7 +115,7 @@ test('of two signatures no good one makes up for a wrong one where all have to a
   expect(outcome(POLICY, ownWrong)).toBe('accepted');
   expect(outcome(POLICY, ownWrong, verifyForAll)).toBe('bad-signature');
 
-  // Only its own sender can have signed what holds a batch signature that is none.
+  // This message has a valid signature of its own over a wrong batch signature, which only its sender can produce.
   const { batchSignature } = parse(POLICY, other);
   const { signature: _, pubkey: __, alg: ___, ...body } = parse(POLICY, one);
   const batchWrong = controlMessage(POLICY, { ...body, batchSignature } as object);

@@ -136,7 +136,7 @@ test.each(SCENARIOS)('$check: a $kind with that fault is refused as $code', (sce
 test.each(SCENARIOS)('a mutant without "$check" accepts it', (scenario) => {
   const rest = CONTROL_CHECKS.filter((check) => check.name !== scenario.check);
   const got = outcome(scenario.kind, scenario.bytes(), rest);
-  // Without `parse` the signature's own scan still refuses a repeated field: two walls.
+  // Without `parse`, the signature check still refuses a repeated field, as a second line of defence.
   expect(got).toBe(scenario.check === 'parse' ? 'bad-signature' : 'accepted');
 });
 

@@ -1,5 +1,7 @@
-/** The bytes of every message against the field numbers of the wire contract, and every signed
- * layout, built here by hand: no line of the product's codec takes part. */
+/**
+ * Compares the encoding of every message and every signed layout with the wire contract. The expected bytes are
+ * built here, without the product's codec.
+ */
 import { createHash, createPrivateKey, createPublicKey, sign, verify } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { crypto, keyPairFromSeed } from '#native/crypto.ts';
@@ -91,7 +93,7 @@ test('CommitEvent has the fields 1 to 14', () => {
   );
   const derived = Uint8Array.of(14 << 3, 0);
   same(encodeCommit, event, Uint8Array.from([...golden, ...derived]));
-  // Of a release that did not know the field.
+  // An earlier release does not send this field.
   const older = { ...event, derivedPolicyCount: null };
   expect(decodeCommit(golden)).toEqual({ ok: true, value: older });
 });

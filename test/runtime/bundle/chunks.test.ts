@@ -14,7 +14,7 @@ beforeAll(() => {
 
 const textOf = (file: string): string => readFileSync(folder + file, 'utf8');
 
-/** The file that has a source, and all files that it imports at once. */
+/** The chunk that contains a source file, and all chunks that it imports statically. */
 const filesFor = (source: string): readonly string[] => {
   const files = new Set<string>([JSON.parse(textOf('contents.json'))[source][0]]);
   for (const file of files) {

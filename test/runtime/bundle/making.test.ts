@@ -1,4 +1,4 @@
-/** The bundle of a checkout: made once, by one of those who want it, and used for as long as the sources are as they were. */
+/** A checkout's bundle is built once, even if several processes need it, and is reused until the sources change. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -22,7 +22,7 @@ const made = temporaryFolder('cybermesh-bundle-');
 const root = `${path.join(made.path, 'checkout')}/`;
 const bundles = path.join(root, 'node_modules', '.cache', 'cybermesh');
 
-/** One actor that needs no other: how a bundle is made and found does not depend on how much is in it. */
+/** One self-contained actor is enough, because building and finding a bundle do not depend on its size. */
 const FOLDERS = ['proto', 'native', 'supervisors', 'runtime', 'actors/audit'];
 
 beforeAll(() => {
@@ -32,7 +32,7 @@ beforeAll(() => {
   for (const name of ['package.json', 'package-lock.json', 'tsconfig.json']) {
     cpSync(path.join(ROOT, name), path.join(root, name));
   }
-  // A node_modules of its own, with what is in the other one.
+  // The copy gets its own node_modules folder with the repository's packages.
   const modules = path.join(root, 'node_modules');
   cpSync(path.join(ROOT, 'package.json'), path.join(modules, 'package.json'));
   for (const name of readdirSync(path.join(ROOT, 'node_modules'))) {
@@ -44,7 +44,7 @@ afterAll(made.remove);
 
 const { NODE_COMPILE_CACHE: _, ...env } = process.env;
 const make = () => spawn(NODE, [path.join(root, 'runtime/bundle/make.ts')], { env });
-/** What a command runs says so itself: the bundle has been given a line more. */
+/** Whether a command runs from the bundle, which the test has given an extra line that prints a marker. */
 const isFromBundle = async (variables: NodeJS.ProcessEnv = {}): Promise<boolean> => {
   const args = [path.join(root, 'runtime/index.js'), 'version'];
   const { code, stdout, stderr } = await launch(NODE, args, { env: { ...env, ...variables } }).done;

@@ -1,4 +1,4 @@
-/** Threads that run the bundle, as those of a process do whose sources have been bundled. */
+/** Actor threads that run from the bundle instead of the sources. */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -8,7 +8,7 @@ import { NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { fixture } from '../driver.ts';
 
-/** Says whether what it imports is what its thread runs. */
+/** An actor that reports whether it imports the same instance of the runtime that its thread runs. */
 const GUEST = `import { address, defineActor } from 'cybermesh/runtime';
 const run = globalThis[Symbol.for('cybermesh.modules')];
 const core = {

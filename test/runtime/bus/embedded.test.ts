@@ -116,9 +116,9 @@ test('a group that no longer reads does not keep a full topic from being written
   const bus = open('left', 50_000, said);
   const { ends } = await bus.ends('a', 'slow');
   await bus.commit('a', 'slow', ends);
-  // It may only be starting.
+  // The group is given time, because it may still be starting.
   expect(await bus.publish([large])).toMatchObject([{ outcome: 'unavailable' }]);
-  // A clock that is set forward gives it no less time.
+  // Setting the clock forward does not shorten that time.
   atMs += 3_600_000;
   expect(await bus.publish([large])).toMatchObject([{ outcome: 'unavailable' }]);
   const later = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 3_600_000);

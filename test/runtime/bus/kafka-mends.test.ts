@@ -40,7 +40,7 @@ test('a question about no topic asks for none, and not for all of the cluster', 
     const { request } = MENDED_METADATA.protocol({ version: VERSION })({ topics });
     return ((await request.encode()) as { readonly buffer: Buffer }).buffer.toString('hex');
   };
-  // The number of topics, which -1 would make all of them; and whether missing ones are to be made.
+  // The request holds the number of topics (-1 would mean all), and a flag for creating missing ones.
   expect(await bytesOf([])).toBe('0000000000');
   expect(await bytesOf(['t'])).toMatch(/^0000000100017401$/);
 });
@@ -49,7 +49,7 @@ test('a broker that dies in the middle of a response is understood when it is ba
   let isDying = true;
   const broker = createServer((socket) =>
     socket.on('data', (request: Buffer) => {
-      // A response is its size, the request's number, and here one byte.
+      // A response consists of its size, the correlation id and, here, one byte.
       const number = request.subarray(8, 12);
       if (isDying) socket.end(Buffer.concat([Buffer.of(0, 1, 0, 0), number]));
       else socket.write(Buffer.concat([Buffer.of(0, 0, 0, 5), number, Buffer.of(42)]));

@@ -1,4 +1,4 @@
-/** A publisher against a bus that fails, loses answers and answers late: what arrives, in which order, and how fast it is asked. */
+/** The delivery, ordering and retry rate of a publisher whose bus fails, loses answers or answers late. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
@@ -23,7 +23,7 @@ type Named = Outgoing & { readonly name: string };
 
 const record = (name: string, key = name): Named => ({ name, key, value: new Uint8Array(1) });
 
-/** Attempts and pauses that are open, and all that the bus has taken, in its order. */
+/** A publisher on a fake bus, which records pending attempts, back-off timers and the accepted records in order. */
 const stage = (settings: Partial<Parameters<typeof publisher>[0]> = {}) => {
   const to = publisher<Named>({ topic: TOPIC, ...settings });
   const fx = recorder<PublisherMessage>(true);
@@ -45,7 +45,7 @@ const stage = (settings: Partial<Parameters<typeof publisher>[0]> = {}) => {
   const again = () => ({ kind: 'publishAgain', topic: TOPIC, id: pauses.shift()!.id }) as const;
   return {
     ...{ to, asked, pauses, log, bus },
-    /** Names of the records that have been asked for and not been answered. */
+    /** The names of the records whose attempts are still unanswered. */
     open: () => asked.map(nameOf),
     publish: (one: Named) => act(() => publish(to, one, fx)),
     /** The bus answers one of the open attempts. */
@@ -57,7 +57,7 @@ const stage = (settings: Partial<Parameters<typeof publisher>[0]> = {}) => {
         : { ok: true, value: { outcome: answer as 'ok', partition: 0, offset: 0 } };
       return act(() => answered(to, { kind: 'published', topic: TOPIC, id, result }, fx));
     },
-    /** The pause that began first is over. */
+    /** Fires the oldest back-off timer. */
     wake: () => act(() => publishAgain(to, again(), fx)),
     withdraw: () => {
       const message = again();
@@ -133,7 +133,7 @@ test('pauses double up to the longest one, and an outage is logged once', () => 
   expect(pausesMs).toEqual([100, 200, 400, 800, 1000, 1000]);
   expect(world.log).toHaveLength(1);
   expect(world.answer(0, 'ok')).toMatchObject({ outcome: 'published', record: { name: 'a' } });
-  world.answer(0, 'unavailable'); // the other one still fails, which is known
+  world.answer(0, 'unavailable'); // This failure belongs to the outage that is already logged.
   expect(world.log).toHaveLength(1);
   world.publish(record('c'));
   world.answer(0, 'unavailable');
@@ -184,7 +184,7 @@ test('a bus that takes nothing is tried with one further record a round, and not
     for (let k = world.pauses.length; k > 0; k--) world.wake();
   }
   expect(onTheWay).toEqual([5, 6, 7, 8, 9]);
-  // Eight and more in twice the time ask no more often than four in the usual one.
+  // With twice as many records in retry, the pause doubles, so that the request rate stays about the same.
   expect(Math.max(...pausesMs)).toBeGreaterThanOrEqual(2000);
 });
 

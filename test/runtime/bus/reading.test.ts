@@ -1,4 +1,4 @@
-/** Topics that are read for a core with a disk: nothing is given up before it is saved. */
+/** Reading topics for an actor with persistent state. No offset is committed before its records are saved. */
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';

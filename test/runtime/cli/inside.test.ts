@@ -37,7 +37,7 @@ afterAll(async () => {
   made.remove();
 });
 
-/** Within this process: to start Node for each question would take longer than all the answers. */
+/** Runs a command in this process, because starting Node each time would dominate the run time. */
 const run = async (...args: readonly string[]) => {
   const { code, out: stdout, err: stderr } = await commandLine(...args);
   return { code, stdout, stderr };
@@ -58,7 +58,7 @@ test('trace shows messages as they pass, within a count, and says what it left o
   const none = await ask('trace', '--for', '100ms', '--kind', 'note', '-o', 'json');
   expect(none.code).toBe(0);
   expect(JSON.parse(none.stdout).messages).toEqual([]);
-  // Of several nodes each path says whose it is; here both are the same one.
+  // With several nodes, each path is prefixed with its node's name. Here the same node is given twice.
   const both = await ask('trace', '--max', '1', '--kind', 'tick', '--data', dataDir);
   expect(both.stdout).toMatch(/\(timer\) -> tick:ticker {2}tick/);
 });
@@ -68,7 +68,7 @@ test('a live trace ends with its connection, as when its command is killed or fe
   const taps: number[] = [];
   for (let k = 0; k < 8; k++) taps.push(await gone.openTap({ perSecondMax: 1 }));
   gone.close();
-  // Reading keeps them from ending for lack of a reader.
+  // Polling the traces keeps them from ending through their idle timeout instead.
   await until(async () => {
     const readings = await Promise.allSettled(taps.map((tap) => next.readTap(tap)));
     return readings.every(({ status }) => status === 'rejected');
@@ -222,7 +222,7 @@ test.skipIf(!hasScript)(
     expect(statSync(history).mode & 0o777).toBe(0o600);
     const again = launch('script', ['-qefc', line, '/dev/null'], { input: true });
     await again.saw(/cybermesh> /);
-    again.type('\u001b[A\u001b[A'); // twice up: before `exit`
+    again.type('\u001b[A\u001b[A'); // Two presses of Up recall the command before `exit`.
     await again.saw(/cybermesh> .*help/s);
     again.type('\u0003\u0004');
     expect((await again.done).code).toBe(0);

@@ -104,7 +104,7 @@ withOlder('Ctrl-C reaches parent and child, and counts once (needs an older Node
   await run.saw(/up \d+ 24/);
   run.signal('SIGINT');
   await run.saw(/drain SIGINT/);
-  // The child hears it twice: from the terminal and from its parent. Pending twice it may hear it once.
+  // The child gets SIGINT from both the terminal and its parent, but two pending signals may be merged into one.
   process.kill(Number(/up (\d+)/.exec(run.stdout())![1]), 'SIGINT');
   const done = await run.done;
   expect(done.stdout).toMatch(/heard [23]/);

@@ -83,7 +83,7 @@ test.runIf(process.platform === 'linux')(
   async () => {
     const dataDir = folder();
     fs.mkdirSync(dataDir);
-    // The shell becomes a program that knows nothing of its child.
+    // After the exec, the parent never reaps its child.
     const parent = launch('sh', ['-c', 'sleep 900 & echo "child $!"; exec sleep 900']);
     onTestFinished(() => parent.signal('SIGKILL'));
     await parent.saw(/child \d+\n/);
@@ -180,7 +180,7 @@ test('of many processes that start at once over a stale lock, one gets it', asyn
   const contenders = Array.from({ length: 5 }, () =>
     launch(NODE, ['--input-type=module', '-e', source]),
   );
-  // All live until all have tried: the lock of a dead one is anybody's.
+  // All stay alive until all have tried, because a dead winner's lock could be taken over.
   await Promise.all(contenders.map((one) => one.saw(/true|false/)));
   const winners = contenders.filter((one) => one.stdout().includes('true'));
   for (const one of contenders) one.signal('SIGKILL');

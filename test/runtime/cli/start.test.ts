@@ -25,7 +25,7 @@ const made = temporaryFolder();
 afterAll(made.remove);
 
 let count = 0;
-/** Arguments of a start on a data folder of its own. */
+/** The arguments of a `start` command with a fresh data folder. */
 const start = (file: string, ...more: string[]): { args: string[]; dataDir: string } => {
   const dataDir = path.join(made.path, `data-${count++}`);
   const args = ['start', path.join(fixtures, file), ...actors, `--set=node.dataDir=${dataDir}`];

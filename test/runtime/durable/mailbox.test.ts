@@ -1,4 +1,4 @@
-/** What is delivered to a durable mailbox outlives whoever dies: sender, receiver, keeper, and the whole process at any moment. */
+/** A delivery to a durable mailbox survives a crash of the sender, the receiver, the mailbox's keeper or the whole process. */
 import path from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
@@ -37,7 +37,7 @@ test(`kill -9 of both ends at once loses nothing, and what a sender has delivere
   system = await startSystem(optionsOf({ ...one, last: 0 }), () => {});
   await until(() => handled(one.file).each === one.last);
   expectAll(one.file, one.last);
-  // What was confirmed comes again only where that was not on disk yet: at most what was open, for each kill.
+  // A message is redelivered only if its confirmation was not yet on disk, so each kill repeats at most those in flight.
   expect(handled(one.file).all - one.last).toBeLessThanOrEqual(kills * 256);
 });
 

@@ -19,7 +19,7 @@ const actor = (now = () => 0) => {
   const flight = new FlightRecorder(fragile, {}, 32, now);
   open.push(flight);
   const state = fragile.core.init({});
-  /** Returns the state that the message met. */
+  /** Returns the state before the message. */
   const receive = (size: number) => {
     const before = structuredClone(state);
     const message = { kind: 'add', n: 1, bytes: payload.subarray(0, size) };

@@ -1,4 +1,4 @@
-/** What is told of a thread that died as a whole, of which nobody is left. */
+/** The crash report for a thread that has died with all its actors. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
@@ -45,7 +45,7 @@ const tellSecond = async (
 test.each([
   ['exit', 'the thread ended itself with process.exit(3)', {}],
   ['exhaust', 'ERR_WORKER_OUT_OF_MEMORY', { memoryMb: 40 }],
-  // Only here: on a loaded machine a short silence is none.
+  // Only this case has a short watchdog timeout, which a busy machine could trigger by accident.
   ['loop', 'an endless loop', { silentMs: 2500 }],
 ] as const)(
   '%s: the report names the actor that did it, and holds the message, its sender and its trace',

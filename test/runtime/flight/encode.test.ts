@@ -8,7 +8,7 @@ const none = (place: string) => {
   throw new Error(`asked for ${place}`);
 };
 
-/** Whatever a core may hold. */
+/** Generates any value that an actor's state may contain. */
 const values = fc.letrec((tie) => ({
   value: fc.oneof(
     { maxDepth: 4 },

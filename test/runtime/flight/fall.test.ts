@@ -1,4 +1,4 @@
-/** What is told of a crash is made later than the crash, and is about the moment of it all the same. */
+/** A crash report is built after the crash, but must show the moment of the crash. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, test } from 'vitest';
@@ -54,7 +54,7 @@ test('an actor that goes on in its thread leaves a report of each of its crashes
   const [first, second] = reports(stage) as [CrashReport, CrashReport];
   expect(first).toMatchObject({ kind: 'note', dump: { incarnation: 0, message: { n: 13 } } });
   expect(first.dump!.messages.map(({ kind }) => kind)).toEqual(['start', 'note', 'note']);
-  // It is tried once more; then it is poison.
+  // The message is retried once, and then treated as poison.
   expect(second).toMatchObject({ kind: 'note', dump: { incarnation: 1, message: { n: 13 } } });
   expect(second.dump!.messages.map(({ kind }) => kind)).toEqual(['start']);
   await stage.until(() => stage!.system.deadLetters().byReason.poison === 1);
@@ -67,7 +67,7 @@ test('of an actor that has slept the report begins where it woke up', async () =
   ]);
   const { run, until } = stage;
   run('client', tells(1, 2));
-  // It may have slept before them, too.
+  // The actor may also have been passivated before these messages.
   await until(() => {
     const { messages, gauges } = stage!.system.metrics().actors[0]!;
     return messages === 2 && gauges.passive === 1;
@@ -132,7 +132,7 @@ test('bytes that the message in hand only looked at are in the report as they we
   });
   pool.viewed.push(0);
   host.crash(mailbox, 'keep', new Error('fell'));
-  bytes.fill(9); // somebody else's by now
+  bytes.fill(9); // The buffer is reused for another message.
   const base64 = Buffer.alloc(4, 7).toString('base64');
   expect(fall!.dump()).toMatchObject({ message: { bytes: { $: 'bytes', base64 } } });
 });

@@ -13,7 +13,7 @@ const core = {
 };
 const actor = { core } as unknown as Actor;
 
-/** Out of one process into another, where nothing of the first is left but modules. */
+/** Encodes a state and decodes it as another process would, which has only the modules in common with this one. */
 const carried = (state: unknown): Record<string, never> => {
   const text = JSON.stringify(encodeValue(state, functionNames(actor, undefined)));
   const fresh: unknown = core.init();
@@ -44,7 +44,7 @@ test('a closure that each fresh state has of its own is that of the fresh state'
   expect(functionAt(actor, fresh, '@rules.follower')).toBeUndefined();
 });
 
-/** Signs, and then stumbles over something else. */
+/** An actor that signs, and then throws for an unrelated reason. */
 const signer = (standIns: object) =>
   ({
     self: { name: 'signer', declaration: {} },

@@ -8,7 +8,7 @@ import fragile from './fixtures/fragile.ts';
 const config = { password: '', falls: '' } as const;
 const add = (n: number) => ({ kind: 'add', n });
 
-/** The recorder of an actor to which `adds` happen, and copies of its state before each. */
+/** Runs `adds` through an actor, and returns its flight recorder and a copy of the state before each message. */
 const flown = (
   actor: Actor,
   adds: readonly number[],
@@ -45,7 +45,7 @@ test('whatever came before, the state that the newest message met is made again'
 
 test('where copies cost too much, none is taken; what is not known is called so', () => {
   let ms = 0;
-  // Each look at the clock is a millisecond: a copy costs one, and the next may come after a hundred.
+  // Each reading advances the clock by 1 ms. A copy therefore costs 1 ms, and the next is allowed 100 ms later.
   const dear = (): number => ms++;
   const { flight } = flown(fragile, Array(100).fill(1), { capacity: 16, now: dear });
   expect(flight.before()).toEqual({

@@ -31,7 +31,7 @@ const start = async (flightMessages?: number): Promise<TestSystem> => {
 };
 const tell = (message: object): void => driver.run({ do: 'tell', to: 'fragile', message });
 
-/** The first report on disk, once its file is told of. */
+/** Waits until the log names the first crash report, and reads that file. */
 const reported = async (running: TestSystem): Promise<{ file: string; report: CrashReport }> => {
   await running.until(() =>
     running.seen.some((e) => e.kind === 'log' && e.text.startsWith('crash report: ')),
@@ -55,7 +55,7 @@ test('a crash leaves the message, the state before it, the messages before that,
   expect(dump).toMatchObject({ stateIs: 'before', message: { kind: 'fallLate', n: 7 } });
   expect(dump!.messages.map(({ kind }) => kind)).toEqual(['start', ...Array(10).fill('add')]);
   expect(readFileSync(file, 'utf8')).not.toContain('hunter2');
-  // The step had added 1,000 before it threw: the state is the one that it met.
+  // The step added 1,000 before it threw. The report must hold the state from before the step.
   const replayed = replayDump(dump!, fragile);
   expect(replayed.reproduced).toBe(true);
   expect(replayed.thrown).toMatchObject({ name: 'RangeError', message: 'fell at 1055 with 7' });

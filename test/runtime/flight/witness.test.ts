@@ -88,7 +88,7 @@ test('the command that it prints works in the folder where it is printed', () =>
   const launcher = path.join(made.path, 'my app', 'runtime');
   mkdirSync(launcher, { recursive: true });
   const printed = (folder: string): string => replayOf('/tmp/x.json', launcher, folder);
-  expect(printed(made.path)).toBe('/tmp/x.json'); // nobody there runs commands
+  expect(printed(made.path)).toBe('/tmp/x.json'); // Without a launcher, only the path is printed.
   writeFileSync(path.join(launcher, 'index.js'), '');
   expect(printed(path.dirname(launcher))).toBe('node runtime replay /tmp/x.json');
   expect(printed(made.path)).toBe("node 'my app/runtime' replay /tmp/x.json");

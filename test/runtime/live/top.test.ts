@@ -44,7 +44,7 @@ test('rates and handling times are those between two readings', () => {
   expect(row).toMatchObject({ perSecond: 100, lagMs: 3, memoryBytes: 32 << 20 });
   expect(row!.p50Ms).toBeCloseTo(1, 0);
   expect(row!.p99Ms).toBeCloseTo(4, 0);
-  // Nothing handled in between: what was since the start.
+  // If nothing was handled between the readings, the times since the start are shown.
   expect(topRows(now, now, 'rate')[0]!.p99Ms).toBeGreaterThan(9000);
   expect(topRows(numbers(1, [actor('a')]), undefined, 'rate')[0]).toMatchObject({
     p50Ms: null,
@@ -68,7 +68,7 @@ test('each key sorts by its column, the largest first, names by the alphabet', (
   expect(order('restarts')).toBe('cba');
   expect(order('p99')).toBe('abc');
   expect(order('name')).toBe('abc');
-  expect(order('memory')).toBe('bac'); // all the same: the order of the tree
+  expect(order('memory')).toBe('bac'); // Ties keep the order of the tree.
 });
 
 test('the table fits the terminal, and says how many actors it leaves out', () => {

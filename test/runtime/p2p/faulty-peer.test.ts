@@ -120,7 +120,7 @@ test('a receiver that has room now and then loses nothing of a long backlog', as
   };
   const { dial } = await pair({ onFrame });
   const stream = await (await dial()).newStream(PROTOCOL);
-  // 32 KiB behind their length.
+  // The frame is a varint length prefix and 32 KiB of data.
   const frame = Buffer.concat([Uint8Array.of(0x80, 0x80, 0x02), new Uint8Array(1 << 15)]);
   for (let n = 0; n < 512; n++) stream.send(frame);
   await until(() => heard === 512 || stream.status !== 'open');

@@ -134,13 +134,13 @@ test('a receiver without room slows its sender: nothing is lost, and what waits 
     },
   });
   await until(() => second.connected().length === 1 && first.connected().length === 1);
-  // It has no room, but it is there: longer than a silence.
+  // The receiver stays full for longer than the silence timeout, so it sends frames to keep the connection alive.
   const alive = setInterval(() => second.send('a', Uint8Array.of(1)), 50);
   try {
     for (let k = 0; k < 10; k += 1) first.send('b', new Uint8Array(MiB).fill(k));
     await until(() => refused > 400);
     expect(events).toEqual(['b up']);
-    // A few have left the queue, as many as the window holds; it is full with fifteen more, not with a hundred.
+    // Only as many frames as fit the flow-control window have left the queue, so fifteen more overflow it.
     for (let k = 10; k < 25; k += 1) first.send('b', new Uint8Array(MiB).fill(k));
     expect(events.filter((event) => event === 'queue-full').length).toBeGreaterThan(0);
     const lost = events.filter((event) => event === 'queue-full').length;
@@ -201,7 +201,7 @@ test('a trace context travels beside a frame, and none where there is none', asy
   first.broadcast(Uint8Array.of(8));
   first.send('b', Uint8Array.of(9), 'garbage');
   await until(() => frames.length === 3);
-  // Whether the sender records is the sender's affair.
+  // The sender's `sampled` flag is not passed on.
   expect(frames).toEqual([`a:1:7 ${header.replace(/01$/, '00')}`, 'a:1:8', 'a:1:9']);
 });
 
@@ -258,13 +258,13 @@ test('a dial that nobody answers costs no connection that the peer has opened', 
   hole.close();
 });
 
-/** Hands on whatever comes to a node, and counts the connections. */
+/** A TCP proxy in front of a node, which counts the connections. */
 const doorOf = async ({ peer }: Node, count: () => void): Promise<Peer> => {
   const port = Number(peer.address.split('/').at(-1));
   const door = createServer((from) => {
     count();
     const to = connect(port, '127.0.0.1');
-    // Until the node listens it is refused, as without the door.
+    // Until the node listens, connections fail as they would without the proxy.
     for (const [one, other] of [
       [from, to],
       [to, from],

@@ -25,9 +25,9 @@ test('connections that have not shown who they are have a bound, and one address
     flood.map((_, k) => k < STRANGERS_OF_ADDRESS_MAX),
   );
   expect(reset).toEqual(flood.slice(STRANGERS_OF_ADDRESS_MAX));
-  expect(refused).toEqual(['10.0.0.1']); // told once
+  expect(refused).toEqual(['10.0.0.1']); // The refusal is reported once.
   expect(strangers.admit(from('10.0.0.2'))).toBeDefined();
-  // One that has shown who it is makes room, once; so does one that leaves.
+  // A connection frees its slot when it authenticates or closes, but only once.
   leaves[0]!();
   flood[0]!.emit('close');
   expect(strangers.admit(from('10.0.0.1'))).toBeDefined();

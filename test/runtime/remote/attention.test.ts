@@ -8,11 +8,11 @@ import { type Ground, Stage } from '#runtime/remote/stage.ts';
 import { Shell } from '#runtime/thread/shell.ts';
 import { until } from '#test/kit/actors/system.ts';
 
-/** `answers` says whether somebody here wakes it, and `idle` whether there is no message when it looks. */
+/** A fake network thread. `answers` says whether a local actor wakes it, and `idle` whether it finds its mailboxes empty. */
 const thread = (answers: boolean, idle = () => true, cores = 2, runnable = 1) => {
   const done: string[] = [];
   const doze = (_: number, ms: number): boolean => {
-    expect(ms).toBeLessThan(1); // frames wait meanwhile
+    expect(ms).toBeLessThan(1); // No frames are read while it blocks.
     done.push('blocks');
     return answers;
   };
@@ -33,7 +33,7 @@ const thread = (answers: boolean, idle = () => true, cores = 2, runnable = 1) =>
     { thread: 3, cores, spinUs: 50 },
     { outbox, patience, idle },
   );
-  /** What it does when there is no more work after this much. */
+  /** Returns what the thread does when it goes idle after `handled` messages, with `leaving` in its outbox. */
   const rest = (handled: number, ...leaving: readonly ('asked' | 'told')[]): string => {
     done.length = 0;
     left.push(...leaving);
@@ -48,10 +48,10 @@ const thread = (answers: boolean, idle = () => true, cores = 2, runnable = 1) =>
 test('it blocks for the answer of an actor here, and never for that of another node', () => {
   const { rest } = thread(true);
   expect(rest(1)).toBe('blocks');
-  expect(rest(0)).toBe('spins'); // once for each time that it has told somebody something
+  expect(rest(0)).toBe('spins'); // It blocks only once after each burst of work.
   expect(rest(1, 'asked')).toBe('writes');
   expect(rest(3, 'told', 'asked', 'told')).toBe('writes');
-  expect(rest(1, 'told')).toBe('spins'); // and more of it gathers
+  expect(rest(1, 'told')).toBe('spins'); // Tells are held back, to be written as a batch.
   expect(rest(1)).toBe('blocks');
 });
 
@@ -95,7 +95,7 @@ test('a question leaves before it looks for more messages, unless many have come
   expect(rest(0)).toBe('writes');
 });
 
-/** It asks; whether it polls then. What comes while it does comes after `afterMs`. */
+/** Sends a question whose answer arrives after `afterMs`, and returns whether the thread polls for it. */
 const asks = ({ rest, attention }: ReturnType<typeof thread>, afterMs: number): boolean => {
   const askedMs = performance.now();
   rest(1, 'asked');

@@ -5,7 +5,7 @@ import { openChannels } from '#runtime/remote/channels.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
 
-/** Its first beat of its own would come long after the test has given up. */
+/** With this timeout, a node sends no heartbeat of its own accord during the test. */
 const PATIENT_MS = 2 ** 31 - 1;
 
 test('a node that beats slowly answers a neighbour that would take it for unreachable', async () => {

@@ -1,6 +1,6 @@
 /**
- * Two nodes of this process on the loopback interface, as if they were on two machines; what one dials goes through a relay that the
- * test breaks.
+ * Two nodes in this process talk over loopback as if they were on two machines. They connect through a relay that
+ * the tests can break.
  */
 import { randomBytes } from 'node:crypto';
 import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
@@ -19,16 +19,16 @@ import { random } from '#test/kit/simulator/random.ts';
 
 const SILENCE_MS = 2000;
 const keyOf = (seed: Uint8Array): Uint8Array => keyPairFromSeed(seed).publicKey;
-/** The one with the smaller key begins: here that is not the one that dials. */
+/** The node with the smaller key initiates the channel. Here it is not the node that dials. */
 const seeds = [randomBytes(32), randomBytes(32)].sort((a, b) => Buffer.compare(keyOf(a), keyOf(b)));
 const [away, home] = [seeds[0]!, seeds[1]!];
 const addressOf = (port: number): string => `/ip4/127.0.0.1/tcp/${port}`;
 const relayed = new Set<Socket>();
 const events: string[] = [];
 const frames: Uint8Array[] = [];
-/** Frames where they were read, which is gone when they have been handled. */
+/** Uncopied views of frames, which are valid only until the frame has been handled. */
 const views: Uint8Array[] = [];
-/** How many there were each time that all of those which had arrived were read. */
+/** The number of frames at the end of each burst of reading. */
 const read: number[] = [];
 const congested = new Map<string, boolean>();
 const dropped: string[] = [];
@@ -70,7 +70,7 @@ const open = async (name: string, seed: Uint8Array, port: number, other: Uint8Ar
       ...{ frameBytesMax: 4 << 20, queueFramesMax: 0, queueBytesMax: 0, silenceMs: SILENCE_MS },
       onFrame: (_, frame) => {
         if (frame[0] === 1) frames.push(frame.slice());
-        if (frame[0] === 2 && frame.length > 1) views.push(frame); // a beat is this one byte
+        if (frame[0] === 2 && frame.length > 1) views.push(frame); // A heartbeat consists of this byte alone.
         if (frame[0] === 66) throw new RangeError('not like this');
         return true;
       },
@@ -88,7 +88,8 @@ beforeAll(async () => {
   relay.listen(0, '127.0.0.1');
   await once(relay, 'listening');
   awayPort = await freePort();
-  await open('away', away, awayPort, home, addressOf(await freePort())); // nobody is there: it cannot dial
+  // Nothing listens at this address, so `away` cannot dial.
+  await open('away', away, awayPort, home, addressOf(await freePort()));
   await open(
     'home',
     home,
@@ -188,7 +189,7 @@ test('who was given no key gets no connection', async () => {
   noise.write(Buffer.concat([Uint8Array.of(22), randomBytes(1000)]));
   noise.resume();
   await once(noise, 'close');
-  // The two that know each other go on, though a busy machine may have parted them meanwhile.
+  // The two real peers still communicate, although on a busy machine they may have to reconnect first.
   frames.length = 0;
   await until(() => {
     opened[1]!.send('other', Uint8Array.of(1));

@@ -1,4 +1,4 @@
-/** Nodes of one machine, and what keeps others from taking their place. */
+/** Nodes on one machine connect through a Unix socket, on which no other process may impersonate them. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
@@ -19,7 +19,7 @@ import { freePort } from '#test/kit/machine/ports.ts';
 const keyNamed = (name: Buffer): Key => ({ name: name.toString('hex'), psk: randomBytes(32) });
 const key = keyNamed(randomBytes(16));
 const refuse: Callers = { keyOf: () => undefined, take: () => {} };
-/** As a program that does not keep to the protocol would connect. */
+/** Opens a raw connection to the socket, without the handshake. */
 const atDoor = ({ name }: Door): Socket =>
   connect(`\0cybermesh-${name.toString('hex')}`).on('error', () => {});
 
@@ -129,7 +129,7 @@ const overNetwork = async (openOther?: ChannelSettings['openDoor']): Promise<num
     await open(1, await freePort()),
   ];
   await until(() => {
-    // Before they have met it is lost.
+    // Frames are lost until the nodes have connected, so they are sent repeatedly.
     for (const [me, node] of nodes.entries()) {
       if (read[1 - me] === 0) node.send('other', new Uint8Array(FRAME_BYTES));
     }

@@ -1,6 +1,7 @@
 /**
- * Three nodes in this process, with the product's own threads, stand-ins and sessions, over a network whose faults a seed draws:
- * deaths of actors and of whole nodes, and partitions in one direction or both. What each actor hears is held against a model.
+ * Three nodes run in this process, with the product's own threads, stand-ins and sessions. A seed chooses the
+ * faults: crashes of actors and nodes, and one-way or two-way partitions. What each actor receives is compared
+ * with a model.
  */
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -24,7 +25,7 @@ afterAll(made.remove);
 
 /** One direction between two actors. */
 type Way = { decided: number; confirmed: Set<number>; handled: number; noted: number };
-/** Which ends of one actor a life of another has heard of, and how many lives had ended when it heard the last time. */
+/** The terminations of one actor that a watcher's incarnation has received, and how many had occurred when it got the last one. */
 type Heard = { readonly lives: number[]; ended: number };
 
 const openModel = () => {
@@ -97,7 +98,7 @@ test(`${FAULTS} deaths and partitions of three nodes: nothing lost or torn, each
   const keyFile = path.join(made.path, 'node.pem');
   writeKeyPair(keyFile);
   const nodes = new Map<Name, FakeNode>();
-  /** Lives of an actor that have ended, as this node sees it. */
+  /** How many incarnations of an actor have ended, as this node sees it. */
   const endedOf = (me: Name, who: string): number => {
     const node = nodes.get(me);
     return node?.register.incarnation(node.indexOf(who)) ?? 0;
@@ -142,7 +143,7 @@ test(`${FAULTS} deaths and partitions of three nodes: nothing lost or torn, each
     const ways = [...model.ways.values()];
     return isTold && ways.every(({ decided, confirmed }) => confirmed.size === decided);
   };
-  /** What one fault has lost must not come back by the next one. */
+  /** Waits for all deliveries, so that the recovery from the next fault cannot hide a loss. */
   const settle = (): Promise<unknown> =>
     until(() => model.faults.length > 0 || isDone(), 60_000).catch(() => {
       const missing = [...model.ways].map(([way, { decided, confirmed }]) => {

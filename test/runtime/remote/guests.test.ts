@@ -1,4 +1,4 @@
-/** Actors that one node has started at run time deliver to another node, over a network whose faults a seed draws. */
+/** Actors that were started at run time deliver to another node, over a network with seeded random faults. */
 import path from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { writeKeyPair } from '#native/crypto.ts';

@@ -1,4 +1,4 @@
-/** Two nodes as each other's line sees them, without threads or a network. */
+/** The two ends of a `Line` between nodes, without threads or a network. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { list, optional, str, struct, u32 } from '#runtime/actor.ts';
@@ -12,7 +12,7 @@ type Node = {
   readonly line: Line;
   /** Frames as they arrive, oldest first. */
   readonly inbox: Uint8Array[];
-  /** What stands in the queues of its stand-ins. */
+  /** The messages that are queued for its stand-ins. */
   readonly said: Own['message'][];
   readonly log: string[];
   /** Actors to which nothing may be sent now. */
@@ -22,7 +22,7 @@ type Node = {
 const [SENDER, SCORER] = [0, 1];
 const PATHS = ['sender', 'scorer'];
 
-/** `own`: the actor that runs here; both know both, in the layouts of their own release. */
+/** `own` is the actor that runs on this node. Each node knows both actors, with the message layouts of its own release. */
 const node = (name: string, own: number, scorer: Declaration, other: () => Node): Node => {
   const inbox: Uint8Array[] = [];
   const [said, log, ignored] = [[] as Own['message'][], [] as string[], new Set<unknown>()];
@@ -61,7 +61,7 @@ const node = (name: string, own: number, scorer: Declaration, other: () => Node)
   return { line, inbox, said, log, ignored };
 };
 
-/** Until neither has anything to say. */
+/** Exchanges frames until neither node has any left, and returns their number. */
 const settle = async (nodes: readonly Node[]): Promise<number> => {
   let frames = 0;
   for (;;) {
@@ -108,7 +108,7 @@ test('another release is understood where it has added optional fields, or refus
   ]);
 });
 
-/** Tells as long as it may, as the thread of a stand-in does. */
+/** Sends tells until the credit is used up, as the thread of a stand-in does. */
 const flood = async (nodes: readonly [Node, Node], bytes: number): Promise<number> => {
   const [home] = nodes;
   const item = plainItem('tell', SENDER, { to: SCORER, body: new Uint8Array(bytes) });
@@ -132,7 +132,7 @@ test.each([0, 1000, 3 * MIB])(
     const cost = costOf(away.said[0]!.item);
     expect(cost).toBeGreaterThan(bytes);
     expect((sent - 1) * cost).toBeLessThanOrEqual(MIB);
-    // It goes on when the actor has taken them.
+    // Sending resumes when the receiver has taken the messages.
     for (const { item, to } of away.said.splice(0)) away.line.taken(to, item);
     expect(await settle(nodes)).toBeLessThanOrEqual(8);
     expect(home.ignored.size).toBe(0);
@@ -183,7 +183,7 @@ test('a message that cannot be read ends the session, and the next frame the con
   home.line.send(item);
   await expect(settle(nodes)).rejects.toThrow('an earlier message could not be read');
   expect(away.said).toEqual([]);
-  // As the network tells it, when the stream has ended and there is another one.
+  // The network reports a reconnection in this way.
   for (const isConnected of [false, true]) home.line.connected(isConnected);
   await settle(nodes);
   home.line.send(item);

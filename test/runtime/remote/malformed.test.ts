@@ -14,7 +14,7 @@ import type { Book } from './peer.ts';
 const SEED = Number(process.env.FAULT_SEED ?? 1);
 const ROUNDS = 300;
 const HEADER_BYTES = 9;
-/** Well below the deliveries that may wait for one receiver: beyond those a sender is refused, and ours falls. */
+/** This is well below the limit of pending deliveries for one receiver, beyond which the test's sender would crash. */
 const OPEN_MAX = 500;
 const CUT_EVERY = 20;
 
@@ -83,7 +83,7 @@ test(`damaged messages of another node end its connection with their cause, and 
   for (let k = 0; (k < ROUNDS || !isEnough()) && crashes().length === 0; k++) {
     mend();
     const write = { kind: 'write', to: 'b', letters: chance.int(1, 5) };
-    // Damage that still makes sense, such as another number, goes unnoticed: then only a new connection moves the line on.
+    // Damage that still parses, such as a changed number, goes unnoticed, and can stall deliveries until the next connection.
     if (decided - confirmed.size < OPEN_MAX) a.tell('a', write as never);
     else if (k % CUT_EVERY === 0) await network.cut('a', 'b');
     await turns(chance.int(2, 12));

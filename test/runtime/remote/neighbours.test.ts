@@ -1,4 +1,4 @@
-/** An actor on another node is a neighbour also where mailboxes are full, actors crash, and releases differ. */
+/** A remote actor behaves like a local one, even when mailboxes are full, actors crash or releases differ. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

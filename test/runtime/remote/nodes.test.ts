@@ -1,4 +1,4 @@
-/** One tree over two nodes: here the one that has the author, in a process of its own the one that has the archive. */
+/** One supervision tree spans two nodes. The author runs in this process, and the archive in another. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -47,7 +47,7 @@ const count = () => home.ask(archive, { kind: 'count', from: 'home' }, 60_000);
 const lines = () => (existsSync(file) ? readFileSync(file, 'utf8').trim().split('\n') : []);
 const endings = () =>
   seen.flatMap((event) => (event.kind === 'log' && event.path === 'author' ? event.text : []));
-/** The author does not survive a letter that fails. */
+/** The author crashes if a delivery fails. */
 const crashes = () =>
   seen.flatMap((event) =>
     event.kind === 'crash' && event.crash.path === 'author' ? event.crash.error : [],
@@ -60,7 +60,7 @@ beforeAll(async () => {
     file,
     thread: '.nodes',
   };
-  // Nobody waits for the other node.
+  // The start does not wait for the other node.
   home = await startSystem(optionsOf('home', given), (event) => void seen.push(event));
   await startAway();
   await until(async () => (await count()).ok);
@@ -86,7 +86,7 @@ test('the program asks an actor of the other node, and a flood arrives whole and
 });
 
 test('a question that nobody waits for any more is given up there, too', async () => {
-  // On a full machine it may be over before it gets there.
+  // On a busy machine the question may time out before it arrives, so it is retried.
   await until(async () => {
     const asked = await home.ask(archive, { kind: 'wait' }, 500);
     expect(asked).toEqual({ ok: false, error: 'timeout' });
@@ -119,7 +119,7 @@ test(`letters survive deaths of the archive, of its node and of the connection, 
     else if (way === 'line') await home.kill('nodes.away');
     else {
       await endAway(way === 'stop' ? 'SIGTERM' : 'SIGKILL');
-      // On a thread of its own it ends before that of the network, which tells of its end.
+      // On its own thread the archive stops before the network thread, which can then report that.
       await startAway('own');
     }
     await until(() => endings().length > ended);

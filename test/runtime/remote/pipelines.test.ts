@@ -16,7 +16,7 @@ afterAll(made.remove);
 
 const NEVER_MS = 600_000;
 const MESSAGES = 300;
-/** Within a record, in one slab, and in four. */
+/** These bodies fit into a lane record, into one slab, and into four slabs. */
 const BODIES = [6_000, 60_000, 250_000].map((size) => new Uint8Array(size));
 const NONE = new Uint8Array();
 const MODULE = new URL('./obedient.ts', import.meta.url).href;

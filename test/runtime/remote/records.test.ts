@@ -1,4 +1,4 @@
-/** Messages as they lie in one lane, on their way into another one on another node. */
+/** Raw records are carried from a lane on one node into a lane on another. */
 import { expect, test } from 'vitest';
 import { Lane } from '#native/lanes/lane.ts';
 import { laneBytes } from '#native/lanes/lane-memory.ts';
@@ -54,7 +54,7 @@ const made = (chance: Random, n: number): Told => {
   } as Told;
 };
 
-/** The part of a mailbox that tells, in front of a lane that others empty. */
+/** A stub for the sending side of a mailbox, which writes to `lane`. */
 const teller = (lane: Lane) => {
   const out = envelope();
   const held: Told[] = [];
@@ -106,7 +106,7 @@ test(`what is told arrives as it was, in order, however full the lanes are (seed
     if (held.length === 0) rest = new Uint8Array(tellRecords(mailbox, scorer, rest));
     away.input.publish();
     if (chance.chance(0.5)) continue;
-    // One that found no room was passed on as a message, and those behind it wait.
+    // A record that did not fit is held as a decoded message, and later ones queue behind it.
     arrived.push(...read(away.output), ...held.splice(0));
   }
   expect(arrived).toEqual(sent);

@@ -8,7 +8,7 @@ afterEach(async () => {
   stage = undefined;
 });
 
-/** Tells the deadline that came with the question. */
+/** Reports the deadline that came with the question. */
 const tells: Step = ({ fx, message, say }) => {
   say('asked', [message.n, (message.replyTo as { dueMs: number }).dueMs]);
   fx.reply(message.replyTo as never, { n: message.n, by: '' } as never);
@@ -42,7 +42,7 @@ test('what is asked while a question is handled has at most what is left of its 
   await wait('asked', 3, 'last');
   const dueMs = dueOf(stage, 'middle').get(0)!;
   const passed = dueOf(stage, 'last');
-  // The default is all that is left, a longer wish is cut to it, a shorter one stays.
+  // The default timeout is the remaining time. A longer one is capped at that, and a shorter one is kept.
   expect(passed.get(1)).toBeCloseTo(dueMs, 3);
   expect(passed.get(2)).toBeCloseTo(dueMs, 3);
   expect(passed.get(3)!).toBeLessThan(dueMs);
@@ -104,7 +104,7 @@ test('when nothing is left, an ask fails at once and is not sent', async () => {
     fx.ask(to('middle'), { kind: 'query', n: 0, key: '' }, { kind: 'answered' } as never, 100),
   );
   await wait('answered', 1, 'first');
-  // Either it was begun in time and found nothing left, or it was overdue before it began.
+  // Either the handler started in time and had no time left to ask, or the question expired in the mailbox.
   await stage.until(
     () => heard('answered', 'middle').length === 1 || system.deadLetters().byReason.expired === 1,
   );

@@ -1,6 +1,6 @@
 /**
- * The two ends of deliveries without threads: real mailboxes on real lanes, moved step by step, and killed at any moment,
- * unpublished words included.
+ * A model test of deliveries without threads. Real mailboxes on real lanes are run step by step, and are killed at
+ * any point, even with unpublished writes.
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -52,7 +52,7 @@ const runAll = (commands: readonly Command[], words: number, depthMax: number): 
       init: () => undefined,
       step: (_: unknown, message: Seen) => {
         const skipped = wanted.filter((n) => n > seenInLife && n < message.n);
-        // Within one life: growing, and never past one that its sender does not know as confirmed.
+        // Within one incarnation the numbers increase, and only confirmed ones are skipped.
         expect(message.n).toBeGreaterThan(seenInLife);
         expect(message.n).toBeGreaterThan(world.word.upTo);
         expect(skipped.every((n) => n <= world.word.upTo)).toBe(true);

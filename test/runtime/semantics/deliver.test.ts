@@ -12,7 +12,7 @@ const keeps: Step = ({ message, state, say }) => {
   state[`d${message.n}`] = message.delivery;
   say('order', [(message.delivery as { n: number }).n, message.n]);
 };
-/** Delivers from..to, each with twice its value as its number. */
+/** Delivers the values `from` to `upTo`. Each has twice its value as its sequence number. */
 const delivers = (from: number, upTo: number): Step =>
   new Function(
     'h',
@@ -52,7 +52,7 @@ test.concurrent('what is not confirmed comes again to the next life of its recei
   const { run, wait, system } = stage;
   run('shop', delivers(1, 5));
   await wait('order', 5);
-  run('store', confirm(1, 2, 4)); // 4 is confirmed for its sender when 3 is
+  run('store', confirm(1, 2, 4)); // The sender learns of 4 only once 3 is confirmed.
   await wait('done', 2);
   await system.kill('store');
   await wait('order', 8);
@@ -164,7 +164,7 @@ const KILLS = 8;
 
 test.concurrent(`both ends killed at random: every effect exactly once, in order (seed ${SEED})`, async (context) => {
   const stage = await staged(context, [
-    // The effect is durable with its number, so it is known by the next life.
+    // The store saves each effect with its sequence number, so the next incarnation recognises a repeat.
     puppet('store', {
       on: {
         start: ({ state, lines }) => {
@@ -180,7 +180,7 @@ test.concurrent(`both ends killed at random: every effect exactly once, in order
         },
       },
     }),
-    // It goes on behind what it knows to be confirmed, and keeps 40 on their way.
+    // The shop resumes after the last confirmation that it knows of, and keeps 40 deliveries in flight.
     puppet('shop', {
       sends: ['store'],
       on: {
@@ -261,7 +261,7 @@ test.concurrent('a delivery that kills two lives is poison: its sender hears so,
   await stage.until(() => ns(stage, 'order').includes(3));
   expect(ns(stage, 'order')).toEqual([1, 1, 1, 3]);
   expect(system.deadLetters().byReason).toEqual({ poison: 1 });
-  expect(ns(stage, 'done')).toEqual([]); // in their order
+  expect(ns(stage, 'done')).toEqual([]); // Outcomes arrive in order, and 1 is still unconfirmed.
   run('store', confirm(1, 3));
   await wait('done', 3);
   const done = { ok: true, value: {} };
@@ -307,7 +307,7 @@ test.concurrent('a delivery that kills when it is taken up from the stash is poi
 });
 
 test.concurrent('a delivery may kill as often as the mailbox of its receiver says: one whose database comes back is handled', async (context) => {
-  /** The first three lives find the database closed. */
+  /** The first three incarnations find the database closed. */
   const pays: Step = ({ fx, message, lines }) => {
     if (lines().length < 3) {
       fx.io('append', 'closed');

@@ -1,4 +1,4 @@
-/** Tells that an actor has moved out of its lanes, while it waited for a slab, fare like those that stayed there. */
+/** An actor that waits for a slab moves tells out of its lanes. They must be treated like tells that stayed in a lane. */
 import { expect, type TestContext, test } from 'vitest';
 import { poolOf } from '#runtime/pool-spec.ts';
 import type { Strategy } from '#runtime/spec.ts';

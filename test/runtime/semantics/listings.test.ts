@@ -1,4 +1,4 @@
-/** Other threads register while a listing is made, so what it was made from must be read once. */
+/** Other threads may register while a listing is built, so each registration must be read only once. */
 import { expect, test } from 'vitest';
 import type { ServiceKey } from '#runtime/actor.ts';
 import type { Message } from '#runtime/mailbox/message.ts';
@@ -7,7 +7,7 @@ import { type Directory, Services } from '#runtime/mailbox/services.ts';
 
 const KEY = { service: 'work', declaration: {} } as ServiceKey;
 
-/** What the registration is at each look at it; in the end the provider is registered. */
+/** Each case lists the values that successive reads of the registration return. After them, the provider is registered. */
 test.each([[[1, 0]], [[0, 1]], [[1, 1, 0]]])(
   'a subscriber hears the last change, whatever happens while its listing is made (%j)',
   (changes) => {

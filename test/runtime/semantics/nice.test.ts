@@ -10,10 +10,10 @@ afterEach(async () => {
 });
 
 const TASKS = '/proc/self/task';
-/** Of proc(5): counted after the name, which may have spaces. */
+/** The index of the nice field in `stat` (proc(5)), counted from after the name, which may contain spaces. */
 const NICE = 16;
 
-/** By the names of threads, what the kernel says of their priority. */
+/** The nice value of the thread with this name. */
 const niceOf = (name: string): number | undefined => {
   for (const task of readdirSync(TASKS)) {
     const text = readFileSync(`${TASKS}/${task}/stat`, 'utf8');
@@ -39,7 +39,7 @@ test.runIf(process.platform === 'linux')(
     expect(niceOf('plain-nice')).toBe(0);
     expect(niceOf('polite-nice')).toBe(7);
     expect(niceOf('shared-nice')).toBe(4);
-    // Without the right to it a thread stands where it stood, and works.
+    // Without the privilege to raise its priority, a thread keeps the default and still runs.
     expect(niceOf('first-nice')).toBe(isRoot ? -3 : 0);
     const { system, run, wait } = stage;
     system.kill('polite-nice');

@@ -34,12 +34,12 @@ test.concurrent('an idle actor gives up its state and its io; its next messages 
   const heard = stage.heard('count').map((one) => one.data as readonly [number, number]);
   const batch = Array.from({ length: 100 }, (_, n) => n);
   expect(heard.map(([n]) => n)).toEqual([...batch, ...batch]);
-  expect(heard[100]![1]).toBe(1); // from a new state
-  // On a slow machine it may have slept before, or in between.
+  expect(heard[100]![1]).toBe(1); // The count begins again with the new state.
+  // On a slow machine it may also have been passivated before or during a batch.
   const slept = numbers(stage, 'sleeper').counters.passivations!;
   expect(slept).toBeGreaterThanOrEqual(2);
   expect(io(stage, 'sleeper')).toBe('open 0\nclose\n'.repeat(slept));
-  // It is no restart: nobody is told of a death, and it is one life.
+  // Passivation does not count as a restart.
   expect(system.tree().children![0]).toMatchObject({ restarts: 0, state: 'running' });
   expect(system.deadLetters().total).toBe(0);
 });
@@ -72,7 +72,8 @@ test.concurrent('who owes an answer stays awake until the deadline of the questi
       on: {
         query: ({ fx, message, state }) => {
           state.replyTo = message.replyTo;
-          fx.after(700, { kind: 'pay' }); // ends before it answers
+          // The timer fires well before the deadline, and the question is never answered.
+          fx.after(700, { kind: 'pay' });
         },
         pay: ({ say }) => say('paid'),
       },
@@ -184,7 +185,7 @@ test.concurrent('passivated again and again under traffic: every message once, i
   const { run, wait, heard, system } = stage;
   run('sender', ({ fx }) => fx.after(0, { kind: 'burst' }));
   await wait('count', 301);
-  // On a busy machine the pauses are seldom its own.
+  // On a busy machine the sender's pauses seldom leave the actor idle, so this may take a while.
   await stage.until(() => numbers(stage, 'sleeper').counters.passivations! > 3);
   run('sender', ({ state, say }) => {
     state.isOver = true;
@@ -227,7 +228,7 @@ test.concurrent('one that throws when it wakes up is restarted in its thread wit
   expect(io(stage, 'sleeper')).toMatch(/^open 0\nclose\nopen 0\nclose\nopen 1\n(close\n)?$/);
   await stage.until(() => system.tree().children![0]!.restarts === 1);
   expect(system.tree().children![1]).toMatchObject({ restarts: 0, state: 'running' });
-  await stage.until(() => asleep(stage, 'sleeper')); // its next life sleeps, too
+  await stage.until(() => asleep(stage, 'sleeper')); // The next incarnation is passivated, too.
   expect(system.deadLetters().total).toBe(0);
 });
 

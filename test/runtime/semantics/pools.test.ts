@@ -164,7 +164,7 @@ test('a pool whose members have all ended: watchers learn it with the last, mess
   await system.kill('worker.worker-2');
   await wait('over');
   const letters = () => system.deadLetters().byReason['actor-stopped'] ?? 0;
-  // The last note is one of them where the worker was killed while it handled it.
+  // The last note is already a dead letter if the worker was killed while handling it.
   const before = letters();
   run('sender', ({ fx, to }) => {
     fx.tell(to('worker'), { kind: 'note', n: 0, key: '' });

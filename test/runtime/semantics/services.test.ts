@@ -9,7 +9,7 @@ afterEach(async () => {
 });
 
 const registers: Step = ({ fx, key }) => fx.register(key('work'));
-/** Tells whom each listing names. */
+/** Reports the actors in each listing. */
 const lists: Step = ({ message, say }) =>
   say(
     'listed',
@@ -34,10 +34,10 @@ test('a subscriber hears who is registered, at once and after every change, acro
   await system.kill('late');
   await stage.wait('up', 2, 'late');
   await soon(() => stage!.heard('listed').length > before);
-  expect(last(stage)).toEqual(['.p2']); // its next life has not registered
+  expect(last(stage)).toEqual(['.p2']); // The new incarnation has not registered.
   await system.kill('p2');
   await stage.wait('up', 2, 'p2');
-  await soon(() => String(last(stage!)) === '.p2'); // its next life has, in its start
+  await soon(() => String(last(stage!)) === '.p2'); // This one registers again when it starts.
   run('client', ({ fx, key }) => fx.unsubscribe(key('work')));
   run('client', ({ say }) => say('unsubscribed'));
   await stage.wait('unsubscribed');

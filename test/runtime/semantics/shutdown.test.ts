@@ -10,7 +10,7 @@ afterEach(async () => {
 const drainer = (name: string, phase: string, takesMs: number) =>
   actor(name, fixture('drainer'), { actor: name, phase, shutdownMs: 60_000, config: { takesMs } });
 const echo = () => actor('echo', fixture('echo'));
-/** So long that nobody is late who only had to wait for a processor. */
+/** The deadlines are so long that a busy machine makes no actor late. */
 const PATIENT = ['sources', 'flows', 'sinks'].map((name) => ({ name, deadlineMs: 60_000 }));
 const phases = (s: TestSystem): string[] =>
   s.seen.flatMap((e) => (e.kind === 'phase' ? [e.phase] : []));
@@ -48,7 +48,7 @@ test('phases of one`s own, each with its deadline: who is late is ended, and the
   expect(stopped.late).toContain('endless');
   expect(stopped.late).not.toContain('quick');
   expect(stopped.order[0]).toBe('quick');
-  expect(stopped.elapsedMs).toBeLessThan(20_000); // not the minute that they asked for
+  expect(stopped.elapsedMs).toBeLessThan(20_000); // The slow actors would take a minute to drain.
 });
 
 test('what a phase leaves over the next ones may use', async () => {

@@ -28,7 +28,7 @@ test('what is put aside is handled next, in its order, ahead of what came later'
   await stage.until(() => stage!.system.metrics().actors[0]!.gauges.stashed === 5);
   run('sender', ({ fx, to }) => fx.tell(to('desk'), { kind: 'note', n: 6, key: 'stash and then' }));
   await stage.until(() => stage!.system.metrics().actors[0]!.gauges.stashed === 6);
-  // In one step: what it had put aside comes before what it sends to itself.
+  // Unstashed messages come before those that the actor sends to itself in the same step.
   run('desk', ({ fx, state }) => {
     fx.after(0, { kind: 'note', n: 7 });
     state.open = true;
@@ -96,7 +96,7 @@ test('what is put aside when its actor ends is a dead letter', async () => {
   await stage.until(() => system.deadLetters().byReason['actor-stopped'] === 2);
 });
 
-/** Arrivals are numbered; handling one either does nothing, puts it aside, or takes everything back. */
+/** What the handler does with each of the numbered messages. */
 type Doing = 'nothing' | 'stash' | 'unstash';
 
 test('against a model: no message lost or doubled, and what was put aside keeps its order', () => {

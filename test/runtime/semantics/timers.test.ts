@@ -67,7 +67,7 @@ test('fired and not handled: cancel and clear withdraw it', async () => {
   expect(line.map((ticket) => ticket.withdrawn)).toEqual([true, false, false]);
   timers.clear();
   expect(line.every((ticket) => ticket.withdrawn)).toBe(true);
-  line[1]!.handled?.(); // the last one of a period that has ended begins no new one
+  line[1]!.handled?.(); // The last tick of a cancelled timer must not schedule another.
   expect(timers.pending).toBe(0);
   await new Promise((done) => setTimeout(done, 20));
   expect(line).toHaveLength(3);

@@ -1,4 +1,7 @@
-/** What must not compile of deliveries, services, watches and cancellation. Checked by tsc; vitest sees that it loads. */
+/**
+ * Misuses of deliveries, services, watches and cancellation that must not compile. tsc checks them, and vitest
+ * only loads the file.
+ */
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { type Result, unreachable } from '#proto/result.ts';
@@ -115,7 +118,7 @@ const wrongUses = (): void => {
   fx.whenCancelled(to, { kind: 'nobody' });
 };
 
-/** A program that knows two failures and no reasons: its switch is complete, and its messages have room for every outcome. */
+/** A program that knows only two kinds of failure and no reasons must still compile, including its exhaustive switch. */
 declare const released: Effects<{
   readonly kind: 'done';
   readonly result: Result<object, DeliveryFailure>;

@@ -1,11 +1,11 @@
-/** Who waits for room leaves its thread to the others. */
+/** An actor that is blocked by backpressure does not block the other actors on its thread. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { puppet, type Step, staged } from './puppets.ts';
 
-/** Words of a lane, and a text with which a note takes just less than a quarter of it. */
+/** The size of a lane in words, and a text length at which a note takes just under a quarter of it. */
 const WORDS = 1024;
 const LARGE = 920;
 
@@ -16,7 +16,7 @@ test('a sender whose large message has to begin anew in a lane that is half free
   const stage = await staged(
     context,
     [
-      // Two are passed, which frees half of the lane; then nobody reads.
+      // The reader consumes two notes, which frees half of the lane, and then blocks.
       puppet('reader', {
         on: {
           note: ({ message, block, say }) => {
@@ -58,7 +58,7 @@ test('a delivery that moved out of its lane while its receiver waited for a slab
   const stage = await staged(
     context,
     [
-      // Looks at the first one, and so at the only slab, until the gate opens.
+      // The viewer holds the first parcel, and with it the only slab, until the gate opens.
       puppet('viewer', {
         on: {
           parcel: ({ message, block, say }) => {

@@ -19,7 +19,7 @@ test('a termination reaches a watcher whose mailbox is full, once, ahead of what
   const flooders = ['f1', 'f2', 'f3', 'f4'];
   const flood: Step = ({ fx, to, message }) => {
     for (let n = 0; n < 200; n++) fx.tell(to('watcher'), { kind: 'note', n, key: '' });
-    fx.after(0, message); // held back by the full mailbox, it goes on when there is room
+    fx.after(0, message); // The flood continues whenever the mailbox has room.
   };
   stage = await theatre([
     puppet('mortal'),
@@ -55,7 +55,7 @@ test('a termination reaches a watcher whose mailbox is full, once, ahead of what
   writeFileSync(file, '');
   const { data } = await wait('over');
   expect(data).toMatchObject({ kind: 'over', terminated: { incarnation: 0 } });
-  // At most the turn that was under way goes before it: 64 of each sender.
+  // Only the turn in progress can precede the termination, with at most 64 messages from each sender.
   expect((data as { notes?: number }).notes ?? 0).toBeLessThanOrEqual(4 * 64);
   await stage.until(() => watcher().messages > 5000);
   expect(heard('over')).toHaveLength(1);
@@ -202,7 +202,7 @@ test('whoever watches each life hears which end is the last, once, whoever decid
   };
   run('mortal', fall);
   await wait('up', 2, 'mortal');
-  await wait('over mortal'); // whoever hears of the first end after the second one hears of one end
+  await wait('over mortal'); // Without this wait, the two terminations could be reported as one.
   run('mortal', fall);
   run('guest', ({ fx }) => fx.stop('normal'));
   const ends = (who: string) => heard(`over ${who}`).map(({ data }) => data as Terminated);
@@ -211,7 +211,7 @@ test('whoever watches each life hears which end is the last, once, whoever decid
   run('a', ({ say }) => say('still here'));
   await wait('still here');
   expect(ends('guest')).toEqual([{ incarnation: 0, reason: 'normal', forGood: true }]);
-  // The end of the second life may be told before its group has given up, and then again as the last.
+  // The second termination may be reported twice: before the group gives up, and again as final.
   const [first, ...second] = ends('mortal');
   expect(first).toEqual({ incarnation: 0, reason: 'crash' });
   expect(second.pop()).toEqual({ incarnation: 1, reason: 'crash', forGood: true });
@@ -246,7 +246,7 @@ test('a decision that comes later is told with the life that ended', () => {
 
 test('an end that comes while a watch looks is told with the number of the life that ended', () => {
   const looks = ['incarnation', 'first', 'gone', 'down', 'endedBy'] as const;
-  // The last life ends before one of these looks at the register, one after the other.
+  // Each round ends the last incarnation just before a different read of the register.
   for (let before = 0; before < 16; before++) {
     const register = openRegister(new SharedArrayBuffer(registerBytes(1)));
     let count = 0;
@@ -310,10 +310,10 @@ test('a watch on an actor that waits for its restart tells at once which life ha
   const watches = new Watches(lives, (message, ticket) => {
     told.push((message as never as { terminated: Terminated }).terminated.incarnation);
     ticket.begun?.();
-    watches.add([0], { kind: 'over' }); // as whoever wants to know of each end
+    watches.add([0], { kind: 'over' }); // The watch is renewed, to receive every termination.
   });
   watches.add([0], { kind: 'over' });
-  expect(told).toEqual([]); // it has not lived yet
+  expect(told).toEqual([]); // The actor has not started yet.
   register.begin(0);
   watches.remove([0]);
   register.end(0, 'down');

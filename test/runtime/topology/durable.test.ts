@@ -1,4 +1,4 @@
-/** Durable mailboxes and restart decisions as a topology file says them. */
+/** Durable mailboxes and restart decisions in a topology file. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';

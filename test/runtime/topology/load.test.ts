@@ -20,7 +20,7 @@ const configs = async (options: LoadOptions = {}): Promise<Record<string, unknow
   return Object.fromEntries(topology.view.actors.map((one) => [one.path, one.config]));
 };
 
-/** Messages for a topology whose tree has these lines. */
+/** The error messages for a topology whose tree has these lines. */
 const messages = async (lines: string, options: LoadOptions = {}): Promise<string[]> => {
   const content = `genesis: { create: true }\nsupervise:\n  children:\n${lines}\n`;
   const result = await loadText('t.yaml', content, { actorsRoot, env: {}, ...options });

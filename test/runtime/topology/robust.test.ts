@@ -11,7 +11,7 @@ const actorsRoot = new URL('../fixtures-topology/actors/', import.meta.url);
 const good = readFileSync(new URL('../fixtures-topology/good.yaml', import.meta.url), 'utf8');
 const seed = Number(process.env.FAULT_SEED ?? 1);
 
-/** Loads and says only whether every error has a place and a sentence. */
+/** Loads a topology, and returns whether every error has a location and a message. */
 const isOrderly = async (content: string, set: readonly string[] = []): Promise<boolean> => {
   const result = await loadText('t.yaml', content, { actorsRoot, env: {}, set });
   return result.ok

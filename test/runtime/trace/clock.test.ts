@@ -9,7 +9,7 @@ test('steps one after the other take one reading of the clock each, and one more
   const ring = new SharedArrayBuffer(ringBytes());
   const words = new Int32Array(control);
   words[SWITCHES] = RECORDING;
-  words[THRESHOLD] = -1; // every trace
+  words[THRESHOLD] = -1; // Every trace is sampled.
   const sight = new Sight({ control, ring, carried: true }, () => {});
   const mailbox = {
     ...{ index: 0, kind: 'tick', state: {}, fx: {}, atMs: 0 },

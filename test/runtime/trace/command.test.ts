@@ -26,7 +26,7 @@ test('what a command does belongs to its step: at once, after an await, and not 
   };
   const running = sight.command(inTrace(1), slow, undefined);
   expect(now()).toBeUndefined();
-  // Another one meanwhile, and one within it.
+  // A second command runs while the first is pending, and a third is nested in the second.
   const inner = (): void => void seen.push(now());
   const outer = (): void => {
     sight.command(inTrace(3), inner, undefined);

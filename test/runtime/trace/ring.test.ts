@@ -14,7 +14,7 @@ import { Sightings } from '#runtime/trace/sightings.ts';
 
 const memory = (): SharedArrayBuffer => new SharedArrayBuffer(ringBytes());
 
-/** A span all of whose words say `n`. */
+/** Writes a span whose fields are all `n`. */
 const write = (writer: SpanWriter, n: number, kind = `kind${n % 7}`): void =>
   writer.write(
     { trace0: n, trace1: n, trace2: n, trace3: n, span0: n, span1: n, parent0: n, parent1: n },
@@ -54,7 +54,7 @@ test('the newest spans are kept; whoever reads on is told how many were lost', (
   expect(first).toMatchObject({ written: 10, lost: 0 });
   for (let n = 11; n <= 10 + SPANS_MAX + 50; n++) write(writer, n);
   const second = readSpans(ring, first.written);
-  // The slot that might be written just now is not trusted.
+  // The reader skips the slot that the writer may be overwriting.
   expect(second.lost).toBe(51);
   expect(second.spans.map((span) => span.startMs)).toEqual(
     Array.from({ length: SPANS_MAX - 1 }, (_, k) => 62 + k),

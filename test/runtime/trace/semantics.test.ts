@@ -1,4 +1,4 @@
-/** Traces through what is more than a tell: deliveries, pools, what is put aside, timers, restarts. */
+/** Traces continue through deliveries, pools, the stash, timers and restarts. */
 import { afterEach, expect, test } from 'vitest';
 import { poolOf } from '#runtime/pool-spec.ts';
 import type { Span } from '#runtime/trace/sightings.ts';

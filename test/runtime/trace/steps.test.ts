@@ -20,7 +20,7 @@ const start = async (given: Partial<SystemSpec>): Promise<void> => {
   await driver.heard('up');
 };
 
-/** All spans of the trace that has one that `is`, once it has `count` of them. */
+/** Waits until the trace with a span that matches `is` has `count` spans, and returns them. */
 const traceOf = (is: (span: Span) => boolean, count: number): Promise<readonly Span[]> =>
   until(async () => {
     const all = await system.inside.spansOf('');

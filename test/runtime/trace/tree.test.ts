@@ -55,7 +55,7 @@ test('every span of any graph of causes is in the tree once, circles aside, and 
   const edges = fc.array(fc.tuple(ids, ids), { maxLength: 60 });
   fc.assert(
     fc.property(edges, (pairs) => {
-      // A cause has a smaller number: no circles.
+      // A parent always has a smaller number, so there are no cycles.
       const spans = pairs.map(([a, b]) =>
         span(`${Math.max(a, b)}`, a === b ? '' : `${Math.min(a, b)}`),
       );
