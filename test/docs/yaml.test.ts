@@ -17,14 +17,19 @@ type Topology = {
 const folder = temporaryFolder('cybermesh-yaml-');
 afterAll(folder.remove);
 
-/** Replaces each line of the tree, at any depth, with the given line of the same name. Other given lines are ignored. */
+/** Replaces each line of the tree, at any depth, with the given line of the same name. Other given lines are appended. */
 const replaced = (lines: readonly Line[], given: readonly Line[]): readonly Line[] => {
+  const unplaced = new Set(given);
   const place = (line: Line): Line => {
     const other = given.find((one) => one.name === line.name);
-    if (other !== undefined) return other;
+    if (other !== undefined) {
+      unplaced.delete(other);
+      return other;
+    }
     return line.children === undefined ? line : { ...line, children: line.children.map(place) };
   };
-  return lines.map(place);
+  const placed = lines.map(place);
+  return [...placed, ...unplaced];
 };
 
 /** Merges the example into a shipped topology: detector.yaml if it uses Kafka, and local.yaml otherwise. */
@@ -58,7 +63,11 @@ test('every YAML example is accepted', async () => {
 });
 
 test('an example with an unknown name or a wrong value is found', async () => {
-  const wrong = ['bus: { drver: embedded }', 'supervise: { children: [{ name: api, actor: ap }] }'];
+  const wrong = [
+    'bus: { drver: embedded }',
+    'supervise: { children: [{ name: api, actor: ap }] }',
+    'supervise: { children: [{ name: added, actor: ap }] }',
+  ];
   for (const text of wrong) {
     expect(await faultsOf({ language: 'yaml', text, where: 'x' })).not.toEqual([]);
   }
