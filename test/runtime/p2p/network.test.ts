@@ -168,9 +168,11 @@ test('an address with another key behind it is not the peer', async () => {
   const [a, b, impostor] = [await identity('a'), await identity('b'), await identity('i')];
   const frames: string[] = [];
   await open({ ...impostor, peer: b.peer }, [a.peer], [], frames);
-  const first = await open(a, [b.peer], []);
+  let dials = 0;
+  const first = await open(a, [await doorOf(b, () => dials++)], []);
   first.send('b', new Uint8Array([1]));
-  await new Promise((resolve) => setTimeout(resolve, 500));
+  // A second dial shows that the first one has failed.
+  await until(() => dials > 1 || frames.length > 0);
   expect(frames).toEqual([]);
   expect(first.connected()).toEqual([]);
 });

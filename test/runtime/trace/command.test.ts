@@ -35,7 +35,7 @@ test('what a command does belongs to its step: at once, after an await, and not 
   sight.command(inTrace(2), outer, undefined);
   later!();
   await running;
-  await new Promise((done) => setTimeout(done, 10));
+  await expect.poll(() => seen).toHaveLength(5);
   expect(seen).toEqual([1, 3, 2, 1, undefined]);
 });
 
