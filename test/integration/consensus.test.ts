@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { State } from '#actors/replica/machine/state.ts';
 import { decodeHeader } from '#proto/consensus/header.ts';
 import {
   BLOCK_BYTES_MAX,
@@ -48,6 +48,8 @@ beforeAll(async () => {
   dial = Object.fromEntries([...proxies].map(([name, { port }]) => [name, port])) as Places;
   settings = prepareValidators(dataDir, { blockBytesMax: BLOCK_BYTES_MAX });
   await Promise.all(VALIDATORS.map(boot));
+  // A replica has no machine until the genesis is agreed.
+  for (const name of VALIDATORS) await until(() => machineOf(name));
 });
 afterAll(async () => {
   await Promise.all([...running.values()].map((system) => system.stop()));
@@ -86,10 +88,23 @@ const submit = (to: ValidatorName, count = 1): void => {
   const bytes = encodeTransactions([...Array(count)].map(transaction));
   leave(to, `${Date.now()}-${counter}`, bytes);
 };
-const views = async (name: ValidatorName): Promise<number> => {
-  const numbers = running.get(name)!.metrics().actors;
-  const replica = numbers.find((one) => one.path === `${name}.replica`);
-  return replica?.gauges.consensus_view ?? 0;
+
+type Machine = Pick<State, 'view' | 'timer' | 'ticks' | 'repetitions' | 'pendingCount'>;
+const machineOf = async (name: ValidatorName): Promise<Machine> => {
+  const { inside } = running.get(name)!;
+  // On a busy machine, a step with megabytes can outlast the deadline of an inspection.
+  const { state } = await until(() => inside.inspect(`${name}.replica`).catch(() => undefined));
+  return (state as { readonly machine: Machine }).machine;
+};
+
+/** Waits for `count` heartbeats of each validator, and returns whether all have stayed in their views. */
+const staysInView = async (of: readonly ValidatorName[], count: number): Promise<boolean> => {
+  const stays = async (name: ValidatorName): Promise<boolean> => {
+    const { ticks, view } = await machineOf(name);
+    await until(async () => (await machineOf(name)).ticks >= ticks + count, PATIENCE_MS, 100);
+    return (await machineOf(name)).view === view;
+  };
+  return (await Promise.all(of.map(stays))).every(Boolean);
 };
 
 /** Submits more evidence than fits into the largest block. */
@@ -130,25 +145,37 @@ const settled = async (of: readonly ValidatorName[] = VALIDATORS): Promise<strin
   return root(of[0]!);
 };
 
+/**
+ * Waits until these validators have tried to commit the `pending` transactions that each holds: their view has timed out, and no other
+ * follows. A commit ends the wait too, so that the caller's assertion reports it.
+ */
+const tried = (of: readonly ValidatorName[], pending: number): Promise<boolean> => {
+  const committed = Math.max(...of.map(committedAt));
+  const hasTimedOut = (one: Machine): boolean => one.pendingCount >= pending && one.repetitions > 0;
+  const isOver = async (): Promise<boolean> => {
+    if (of.some((name) => committedAt(name) > committed)) return true;
+    return (await Promise.all(of.map(machineOf))).every(hasTimedOut) && staysInView(of, 2);
+  };
+  return until(isOver, LARGE_MS, 100);
+};
+
 test('four validators over libp2p commit what one of them was given, and are then silent', async () => {
   const genesis = await settled();
   submit('v2', 3);
   expect(await settled()).not.toBe(genesis);
-  const now = async (): Promise<string> => (await Promise.all(VALIDATORS.map(views))).join(' ');
-  const quiet = await until(async () => {
-    const before = await now();
-    await pause(1000);
-    return (await now()) === before && before;
-  }, PATIENCE_MS);
-  await pause(2000);
-  expect(await now()).toBe(quiet);
+  // Without a view timer, only a heartbeat could still set anything off.
+  await until(async () => {
+    const all = await Promise.all(VALIDATORS.map(machineOf));
+    return all.every(({ timer, view }) => timer === null && view === all[0]!.view);
+  });
+  expect(await staysInView(VALIDATORS, 4)).toBe(true);
 });
 
 test('validators meet over libp2p only: cut between them, commits stop, and go on when it heals', async () => {
   const last = await settled();
   for (const proxy of proxies.values()) proxy.cut();
   for (const name of VALIDATORS) submit(name);
-  await pause(3000);
+  await tried(VALIDATORS, 1);
   expect(VALIDATORS.map(root)).toEqual([last, last, last, last]);
   for (const proxy of proxies.values()) proxy.heal();
   expect(await settled()).not.toBe(last);
@@ -178,7 +205,7 @@ test('one of four stopped: commits go on; two: nothing commits, nothing forks; b
   const before = counter;
   // The evidence piles up, so the first leader that has a quorum again proposes a full block.
   leaveEvidence(THREE);
-  await pause(3000);
+  await tried(['v1', 'v2'], FILES * FILE_TX);
   // An empty block for which v3 had voted may still have become final, so the roots may have moved.
   expect([committedAt('v1'), committedAt('v2')]).toEqual([before, before]);
   const [one, other] = [headersOf('v1'), headersOf('v2')];

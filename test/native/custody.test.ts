@@ -19,7 +19,8 @@ test('an idle thread is seized at once, and enters no native call any more', asy
   void custody.native(async () => {
     called = true;
   });
-  await pause(10);
+  // A later call on a thread that was not seized has ended, so this one has had its turn.
+  await openCustody(m, 0).native(async () => {});
   expect(called).toBe(false);
 });
 

@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from 'vitest';
 import { actor, supervisor, testSystem, until } from '#test/kit/actors/system.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { fixture } from './driver.ts';
 import { FULL, GO, gated, SLOW, wordOf } from './fixtures/gated.ts';
 import {
@@ -181,14 +182,15 @@ test('a watcher hears once of an actor that is killed with an unconfirmed delive
 });
 
 test('a shutdown does not wait for a crashed actor to read its tells', async () => {
-  const shutdownMs = 60_000;
+  // A shutdown that waited for its share of this time would outlast the test.
+  const shutdownMs = 10 * PATIENCE_MS;
   await begin([host({ shutdownMs })], { shutdown: [{ name: 'flows', deadlineMs: shutdownMs }] });
   await hold('h', 'step', () => system.tell(to('h'), { kind: 'fall' }));
   await system.tell(to('h'), { kind: 'end' });
   const stopping = system.stop();
   await until(() => system.seen.some(({ kind }) => kind === 'phase'));
   order('h', 'step', GO);
-  expect((await stopping).elapsedMs).toBeLessThan(shutdownMs / 4);
+  await stopping;
   expect(system.deadLetters().total).toBe(1);
 });
 

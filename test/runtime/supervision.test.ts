@@ -248,7 +248,7 @@ test('shutdown drains sources first, then stops in reverse start order with io c
   expect(readFileSync(join(s.dataDir, 'closed'), 'utf8')).toBe('source\nsecond\n');
 });
 
-const TAKES_MS = 600_000;
+const TAKES_MS = 60_000;
 
 test('what does not stop in its time is terminated', async () => {
   const lazy = actor('lazy', fixture('drainer'), {
@@ -256,8 +256,12 @@ test('what does not stop in its time is terminated', async () => {
     config: { takesMs: TAKES_MS, closeMs: TAKES_MS },
     shutdownMs: 400,
   });
-  const s = await start([echoAs('echo'), lazy]);
+  // The phase has time for both the drain and the close, so only `shutdownMs` can cut them short.
+  const shutdown = [{ name: 'flows', deadlineMs: 10 * TAKES_MS }];
+  const s = await start([echoAs('echo'), lazy], { shutdown });
   const stopped = await s.stop();
   expect(stopped.late).toContain('lazy');
-  expect(stopped.elapsedMs).toBeLessThan(TAKES_MS);
+  expect(stopped.stuck).toEqual([]);
+  expect(s.fact('echo', 'notes')).toBeUndefined();
+  expect(existsSync(join(s.dataDir, 'closed'))).toBe(false);
 });

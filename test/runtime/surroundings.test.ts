@@ -1,4 +1,4 @@
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { statSync, writeFileSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
 import { connectControl, controlPath } from '#runtime/control/control.ts';
 import { actor, type TestSystem, testSystem } from '#test/kit/actors/system.ts';
@@ -110,16 +110,14 @@ test('a thread that runs out of memory is a crash like any other', async () => {
 
 test('an idle system takes next to no processor time', async () => {
   const [s] = await withViewer();
-  const cpu = (): number => {
-    const fields = readFileSync('/proc/self/stat', 'utf8').split(') ')[1]!.split(' ');
-    return Number(fields[11]) + Number(fields[12]);
-  };
   // JIT compilation and garbage collection continue after the start, especially on a busy machine.
   const isIdle = async (): Promise<boolean> => {
-    const before = cpu();
+    const [before, beganMs] = [process.cpuUsage(), performance.now()];
     await new Promise((done) => setTimeout(done, 2000));
-    // 20 ticks of 10 ms in two seconds are 10% of a core, including the test itself.
-    return cpu() - before < 20;
+    const used = process.cpuUsage(before);
+    const usedMs = (used.user + used.system) / 1000;
+    // This share of a core includes the test itself.
+    return usedMs / (performance.now() - beganMs) < 0.1;
   };
   await s.until(isIdle);
   expect(s.deadLetters().total).toBe(0);

@@ -9,6 +9,7 @@ import type { Commands, Self } from '#actors/persistence/state.ts';
 import { ok } from '#proto/result.ts';
 import { BEGINNING } from '#runtime/bus/protocol.ts';
 import { recorder } from '#runtime/recorder.ts';
+import { until } from '#test/kit/actors/system.ts';
 import { keys } from '#test/kit/chain/chain-genesis.ts';
 import type { CommittedChain } from '#test/kit/chain/committed-chain.ts';
 import { controlMessage } from '#test/kit/chain/control-messages.ts';
@@ -47,6 +48,8 @@ const countBlocks = async (): Promise<number> =>
   Number((await server.execute('SELECT count(*) AS n FROM blocks')).rows[0]?.n);
 const expire = () =>
   server.execute("UPDATE projector_lease SET expires_at = now() - INTERVAL '1 second'");
+const isLockAwaited = async (): Promise<boolean> =>
+  (await server.execute('SELECT 1 FROM pg_locks WHERE NOT granted')).rows.length > 0;
 
 /** The offsets from which a projector that starts now reads acknowledgements, if its consumer group stands at `committed`. */
 const resumedAt = async (committed: readonly number[]): Promise<readonly number[]> => {
@@ -215,11 +218,14 @@ describe.skipIf(!hasPostgres)(`several projectors on one server ${NEEDS_POSTGRES
     const order: string[] = [];
     await writer.transaction(async (client) => {
       // The writer renews its lease for only a millisecond, so only the row lock holds the other claimant back.
+      const expired = 'SELECT 1 FROM projector_lease WHERE expires_at < clock_timestamp()';
+      await until(async () => (await client.query(expired)).rows.length > 0);
       void claimLease(b, 'b', 60_000).then(() => order.push('taken'));
-      await client.query('SELECT pg_sleep(0.3)');
+      await until(() => order.length > 0 || isLockAwaited());
       order.push('written');
     });
-    await expect.poll(() => order).toEqual(['written', 'taken']);
+    await until(() => order.length >= 2);
+    expect(order).toEqual(['written', 'taken']);
     let ran = 0;
     const late = writer.transaction(async () => ++ran);
     await expect(late).rejects.toThrow(FencedError);

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { monotonicMs } from '#native/clock.ts';
 import { address } from '#runtime/actor.ts';
 import { declaration } from './fixtures/puppet.ts';
 import { puppet, type Step, staged, type Theatre } from './puppets.ts';
@@ -16,6 +17,16 @@ const numbers = (theatre_: Theatre, path: string) =>
   theatre_.system.metrics().actors.find((a) => a.path === path)!;
 const asleep = (theatre_: Theatre, path: string): boolean =>
   numbers(theatre_, path).gauges.passive === 1;
+const passivations = (theatre_: Theatre, path: string): number =>
+  numbers(theatre_, path).counters.passivations ?? 0;
+/** A neighbour that falls asleep twice shows that the idle time has passed on its thread. */
+const sleepsTwice = async (theatre_: Theatre, path: string): Promise<void> => {
+  for (let round = 0; round < 2; round++) {
+    const count = passivations(theatre_, path);
+    await theatre_.system.tell(address(path, declaration), { kind: 'note', n: 1, key: '' });
+    await theatre_.until(() => passivations(theatre_, path) > count);
+  }
+};
 
 test.concurrent('an idle actor gives up its state and its io; its next messages start it again, and none is lost', async (context) => {
   const stage = await staged(context, [
@@ -69,25 +80,22 @@ test.concurrent('who owes an answer stays awake until the deadline of the questi
   const stage = await staged(context, [
     puppet('debtor', {
       passivateMs: 100,
-      on: {
-        query: ({ fx, message, state }) => {
-          state.replyTo = message.replyTo;
-          // The timer fires well before the deadline, and the question is never answered.
-          fx.after(700, { kind: 'pay' });
-        },
-        pay: ({ say }) => say('paid'),
-      },
+      on: { query: ({ message, say }) => say('asked', message.replyTo) },
     }),
+    puppet('idle', { passivateMs: 100, thread: 'debtor' }),
     puppet('asker', { sends: ['debtor'] }),
   ]);
   const { run, wait } = stage;
   run('asker', ({ fx, to }) =>
     fx.ask(to('debtor'), { kind: 'query', n: 1, key: '' }, { kind: 'a' } as never, 4000),
   );
-  await wait('paid');
-  expect(asleep(stage, 'debtor')).toBe(false);
-  await wait('a'); // the timeout
+  const { dueMs }: { dueMs: number } = (await wait('asked')).data;
+  await sleepsTwice(stage, 'idle');
+  // On a busy machine the deadline may have passed already.
+  expect(asleep(stage, 'debtor') && monotonicMs() < dueMs).toBe(false);
   await stage.until(() => asleep(stage, 'debtor'));
+  expect(monotonicMs()).toBeGreaterThanOrEqual(dueMs);
+  await wait('a'); // the timeout
 });
 
 test.concurrent('who owes an answer to the program stays awake, too', async (context) => {
@@ -101,17 +109,11 @@ test.concurrent('who owes an answer to the program stays awake, too', async (con
   ]);
   const ask = (name: string) =>
     stage.system.ask(address(name, declaration), { kind: 'query', n: 1, key: '' }, 600_000);
-  const slept = (path: string): number => numbers(stage, path).counters.passivations ?? 0;
   const answer = ask('debtor');
   await stage.wait('asked');
-  const before = slept('debtor');
-  // A neighbour that falls asleep twice meanwhile shows that the idle time has passed.
-  for (let round = 0; round < 2; round++) {
-    const count = slept('idle');
-    await stage.system.tell(address('idle', declaration), { kind: 'note', n: 1, key: '' });
-    await stage.until(() => slept('idle') > count);
-  }
-  expect(slept('debtor')).toBe(before);
+  const before = passivations(stage, 'debtor');
+  await sleepsTwice(stage, 'idle');
+  expect(passivations(stage, 'debtor')).toBe(before);
   stage.run('debtor', ({ fx, state }) => fx.reply(state.replyTo as never, { n: 7, by: '' }));
   expect(await answer).toMatchObject({ ok: true, value: { n: 7 } });
   await stage.until(() => asleep(stage, 'debtor'));

@@ -7,8 +7,9 @@ afterEach(async () => {
   await system?.end();
   system = undefined;
 });
+/** Its own limit is far longer than any drain here, so only the deadline of a phase can make it late. */
 const drainer = (name: string, phase: string, takesMs: number) =>
-  actor(name, fixture('drainer'), { actor: name, phase, shutdownMs: 60_000, config: { takesMs } });
+  actor(name, fixture('drainer'), { actor: name, phase, shutdownMs: 600_000, config: { takesMs } });
 const echo = () => actor('echo', fixture('echo'));
 /** The deadlines are so long that a busy machine makes no actor late. */
 const PATIENT = ['sources', 'flows', 'sinks'].map((name) => ({ name, deadlineMs: 60_000 }));
@@ -48,7 +49,7 @@ test('phases of one`s own, each with its deadline: who is late is ended, and the
   expect(stopped.late).toContain('endless');
   expect(stopped.late).not.toContain('quick');
   expect(stopped.order[0]).toBe('quick');
-  expect(stopped.elapsedMs).toBeLessThan(20_000); // The slow actors would take a minute to drain.
+  expect(system.fact('echo', 'notes')).toBe('1 last words'); // No other drain has reached its end.
 });
 
 test('what a phase leaves over the next ones may use', async () => {

@@ -1,9 +1,9 @@
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { monotonicMs } from '#native/clock.ts';
 import type { Ticket } from '#runtime/mailbox/own-messages.ts';
 import { Timers } from '#runtime/mailbox/timers.ts';
 import { until } from '#test/kit/actors/system.ts';
-import { puppet, type Theatre, theatre } from './puppets.ts';
+import { puppet, type Step, type Theatre, theatre } from './puppets.ts';
 
 let stage: Theatre | undefined;
 afterEach(async () => {
@@ -55,13 +55,15 @@ test('a periodic timer ends by its key, from its own step, too', async () => {
   expect(heard('tick').map((one) => one.data)).toEqual([1, 2, 3]);
 });
 
-test('fired and not handled: cancel and clear withdraw it', async () => {
+test('fired and not handled: cancel and clear withdraw it', () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
   const line: Ticket[] = [];
   const timers = new Timers(() => {});
   timers.after(1, 'a', (ticket) => line.push(ticket));
   timers.every(1, 'b', (ticket) => line.push(ticket));
   timers.after(1, undefined, (ticket) => line.push(ticket));
-  await until(() => line.length === 3);
+  vi.advanceTimersByTime(1);
   expect(timers.pending).toBe(3);
   timers.cancel('a');
   expect(line.map((ticket) => ticket.withdrawn)).toEqual([true, false, false]);
@@ -69,22 +71,34 @@ test('fired and not handled: cancel and clear withdraw it', async () => {
   expect(line.every((ticket) => ticket.withdrawn)).toBe(true);
   line[1]!.handled?.(); // The last tick of a cancelled timer must not schedule another.
   expect(timers.pending).toBe(0);
-  await new Promise((done) => setTimeout(done, 20));
+  vi.runAllTimers();
   expect(line).toHaveLength(3);
 });
 
 test('timers end with their actor', async () => {
-  stage = await theatre([puppet('a'), puppet('b')]);
-  const { run, wait, system } = stage;
+  // The actor restarts within its thread, because the end of a thread would end any timer.
+  stage = await theatre([puppet('b'), puppet('a', { thread: 'b' })]);
+  const { run, wait } = stage;
+  const count: Step = ({ say }) =>
+    say('timers', process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length);
   run('a', ({ fx }) => {
     fx.every(5, { kind: 'tick' }, 'beat');
-    fx.after(2000, { kind: 'late' });
+    // So many stand out from the few timers of the thread itself.
+    for (let n = 0; n < 100; n++) fx.after(3_600_000, { kind: 'late' });
   });
   await wait('tick', 2);
-  await system.kill('a');
+  run('b', count);
+  expect((await wait('timers')).data).toBeGreaterThanOrEqual(100);
+  run('a', ({ fx }) => {
+    fx.after(5, { kind: 'late' });
+    throw new Error('thrown by the test');
+  });
   await wait('up', 2, 'a');
   const before = stage.heard('tick').length;
-  run('b', ({ fx }) => fx.after(2100, { kind: 'waited' }));
+  run('b', count);
+  expect((await wait('timers', 2)).data).toBeLessThan(100);
+  // Timers of the same length fire in the order in which they were set.
+  run('a', ({ fx }) => fx.after(5, { kind: 'waited' }));
   await wait('waited');
   expect(stage.heard('tick').length).toBe(before);
   expect(stage.heard('late')).toEqual([]);
