@@ -4,6 +4,7 @@
  */
 import { hex } from '#proto/bytes.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
+import { USER_PORT_FROM } from '#proto/ip.ts';
 import { remembering } from '#proto/known-addresses.ts';
 import { halfOpen, isFlood, unasked } from '#proto/unsolicited.ts';
 import {
@@ -25,16 +26,35 @@ const UNASKED_MIN = 20;
 /** A busy server always gets some late and lost packets, among far more ordinary ones. */
 const UNASKED_SHARE_MIN = 0.5;
 const STREAMS_MAX = 4;
+/** The header of RTP alone has this size. */
+const STREAM_BYTES_MIN = 12;
+const REFLECTORS_MIN = 10;
+
+/** Audio and video have a payload and go to negotiated ports. If the host has other traffic, its busiest port may belong to that. */
+const mayBeMedia = (view: DataView, row: number): boolean => {
+  const [port, datagrams] = [get.topPort(view, row), get.unansweredUdp(view, row)];
+  const isToService = port > 0 && port < USER_PORT_FROM && datagrams >= get.packets(view, row);
+  return !isToService && get.payloadBytes(view, row) >= STREAM_BYTES_MIN * datagrams;
+};
+
+/** A one-way router does not show that datagrams are unanswered, but their ports and sizes still show reflection. */
+const onlyReflected: WindowStatistic = (view, row) =>
+  get.distinctPeers(view, row) < REFLECTORS_MIN
+    ? 0
+    : Math.max(0, get.reflectedPackets(view, row) - get.unansweredUdp(view, row));
+
+const unwanted: WindowStatistic = (view, row) => unasked(view, row) + onlyReflected(view, row);
 
 /** Whether the host receives a few one-way streams, as each phone of an office does during an announcement. */
 const isListening = (view: DataView, row: number): boolean =>
   get.unansweredUdp(view, row) >= unasked(view, row) / 2 &&
-  Math.max(get.distinctPeers(view, row), get.flows(view, row)) <= STREAMS_MAX;
+  Math.max(get.distinctPeers(view, row), get.flows(view, row)) <= STREAMS_MAX &&
+  mayBeMedia(view, row);
 
 const isFlooded = (view: DataView, row: number, home: HomeNetworks): boolean =>
   get.spanMs(view, row) === NETWORK_SPAN_MS &&
   windowSide(view, row) === 'destination' &&
-  unasked(view, row) >= Math.max(UNASKED_MIN, UNASKED_SHARE_MIN * get.packets(view, row)) &&
+  unwanted(view, row) >= Math.max(UNASKED_MIN, UNASKED_SHARE_MIN * get.packets(view, row)) &&
   isFlood(view, row) === 1 &&
   // The members of a cluster probe each other all the time, and keep doing so when some of them are down.
   !isPeerInternal(view, row, home) &&
@@ -59,7 +79,7 @@ export const floodedNetworks = (
 
 const SUMMED = [
   ...(['packets', 'bytes', 'flows', 'tcpPackets', 'udpPackets', 'otherPackets'] as const),
-  ...(['strays', 'unansweredUdp', 'reflectedPackets', 'icmpPackets', 'fragments'] as const),
+  ...(['strays', 'reflectedPackets', 'icmpPackets', 'fragments'] as const),
 ];
 
 /** Writes the window of the network whose hosts are in `hosts`. `row` must be zeroed. */
@@ -74,8 +94,9 @@ export const writeNetwork = (view: DataView, row: number, hosts: readonly number
   set.firstMs(view, row, Math.min(...each(get.firstMs)));
   set.lastMs(view, row, Math.max(...each(get.lastMs)));
   for (const name of SUMMED) set[name](view, row, sum(get[name]));
+  set.unansweredUdp(view, row, sum(get.unansweredUdp) + sum(onlyReflected));
   // What excuses a SYN is known only host by host, so the excused ones are left out here.
   set.synOnly(view, row, sum(halfOpen));
   set.distinctPeers(view, row, hosts.length);
-  set.topPeerShare(view, row, Math.max(...each(unasked)) / sum(unasked));
+  set.topPeerShare(view, row, Math.max(...each(unwanted)) / sum(unwanted));
 };

@@ -10,6 +10,7 @@ import { RETRY_WEIGHT } from './acquaintances.ts';
 import { countBot } from './bots.ts';
 import { C, FINE_BUCKETS, plus, settle } from './counters.ts';
 import { countDealing, countPorts, weighFlood } from './dealings.ts';
+import { countEarlierPackets, hasEarlierPackets } from './earlier-packets.ts';
 import {
   areKnownPeers,
   countFailure,
@@ -28,7 +29,7 @@ import { weighLonePackets } from './lone-packets.ts';
 import { isGroup } from './observe.ts';
 import { silenceWeight, watchLoggedBorder } from './one-way.ts';
 import { countPartial, creditSender, presumedReflection } from './partial-flows.ts';
-import { countEarlierPings, hasEarlierPings, pingsIn } from './pings.ts';
+import { pingsIn } from './pings.ts';
 import {
   countPresumedRepeats,
   countPresumedRequests,
@@ -257,12 +258,12 @@ export const observeFlow = (
   // A multicast stream is not a flood, but an excess of multicast ICMP is.
   if (group && !isIcmp(p.protocol)) return;
   creditSender(windows, columns, row);
-  const isPinged =
-    beginner !== undefined && hasEarlierPings(p, columns, beginner, facts, verdict.unasked);
-  const target = hostOf(windows, 'destination', columns, isHeavy || isPinged);
+  const hasEarlier =
+    beginner !== undefined && hasEarlierPackets(p, columns, beginner, facts, verdict.unasked);
+  const target = hostOf(windows, 'destination', columns, isHeavy || hasEarlier);
   if (target === undefined) return;
   countPartial(windows, columns, row, target);
-  if (isPinged) countEarlierPings(windows, target, facts);
+  if (hasEarlier) countEarlierPackets(windows, target, facts);
   countPresumedRepeats(windows, columns, beginner, target, facts, requests);
   count(windows, target, facts, verdict);
   if (beginner !== undefined) countBot(windows, columns, beginner, target, turn);

@@ -45,12 +45,15 @@ const STREAM_MIN_S = 2;
 /** Telephones send a datagram every 20 to 40 ms. */
 const STREAM_PER_SECOND_MIN = 24;
 
+/** Audio and video go steadily to negotiated ports. */
+export const mayBeStream = (p: Segment, facts: Facts): boolean =>
+  Math.min(p.sourcePort, p.destinationPort) >= USER_PORT_FROM &&
+  facts.seconds >= STREAM_MIN_S &&
+  facts.perSecond >= STREAM_PER_SECOND_MIN;
+
 /** A stream's control connection stays open at least as long, so it may be unreported and the hosts may really be known peers. */
 const weightOfStream = ({ segment: p }: Windows, view: DataView, facts: Facts): number => {
-  // Audio and video go to negotiated ports.
-  const isAgreed = Math.min(p.sourcePort, p.destinationPort) >= USER_PORT_FROM;
-  const isSteady = facts.seconds >= STREAM_MIN_S && facts.perSecond >= STREAM_PER_SECOND_MIN;
-  if (!facts.isOpenUntold || !isAgreed || !isSteady) return 1;
+  if (!facts.isOpenUntold || !mayBeStream(p, facts)) return 1;
   return isOneHouse(p, view) ? CALLED_WEIGHT : ACQUAINTED_WEIGHT;
 };
 

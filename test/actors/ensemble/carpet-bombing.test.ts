@@ -9,6 +9,7 @@ import { judgeAgain } from '#actors/rules/judge-again-task.ts';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { selectedByBpf } from '#test/kit/traffic/bpf.ts';
+import { threatsOf } from '#test/kit/traffic/staged.ts';
 import { hasTshark } from '#test/kit/traffic/tshark.ts';
 import { captureOf, ICMP, type LabPacket, TCP, UDP } from '#test/lab/packet.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
@@ -113,4 +114,42 @@ test.each<[string, Packet]>([
   ],
 ])('%s is no flood of the network', async (_, packet) => {
   expect(await reportsOf(packet)).toEqual([]);
+});
+
+const stream = { from: STRANGER, fromPort: 20_000, toPort: 20_002, protocol: UDP, payload: 172 };
+
+test.each([
+  ['to a well-known port', { toPort: 22 }],
+  ['without a payload', { payload: 0 }],
+])('datagrams %s are no announcement', async (_, changes) => {
+  expect(await reportsOf(() => ({ ...stream, ...changes }))).toHaveLength(1);
+});
+
+test.each([
+  ['UDP between fixed ports', 20],
+  ['amplification, in one direction', 43],
+])("a router's flows show a network flooded with %s", async (_, variant) => {
+  const scenario = { ...scenarioNamed('carpet-bombing'), toldBy: 'router' } as const;
+  const { incidents } = await judgeVariant(scenario, 'development', variant, false);
+  expect(incidents).toContainEqual(expect.objectContaining({ threat: 'ddos', target: '' }));
+});
+
+test.each([
+  ['an announcement to 100 phones', 100, 1, 50],
+  ['five audio streams to each of 20 recorders', 20, 5, 25],
+  ['a slow feed to 200 displays', 200, 1, 10],
+  ['40 slow feeds to one server', 1, 40, 3],
+])("%s: a router's flows show no flood", async (_, hosts, streams, perSecond) => {
+  const make = ({ packets, beganUs }: Scene): void => {
+    for (let k = 0; k < hosts * streams; k += 1) {
+      const ends = {
+        ...stream,
+        to: address(`81.20.3.${1 + (k % hosts)}`),
+        fromPort: 20_000 + 2 * k,
+      };
+      for (let i = 0; i < 12 * perSecond; i += 1)
+        packets.push({ ...ends, timeUs: beganUs + (i * 1e6) / perSecond + k });
+    }
+  };
+  expect((await threatsOf(make, 'router')).filter((one) => one.endsWith('dos'))).toEqual([]);
 });
