@@ -10,6 +10,8 @@ const BURST_MAX = 4_096;
 const PER_SECOND_MAX = 300;
 /** Sets the size of the hash table of each second's messages. Colliding messages evict each other and count as new. */
 const PLACE_BITS = 10;
+/** The hosts of a link are in a few networks, even at a provider. Randomly forged senders are in ever new ones, counted as /16s. */
+const NEW_NETWORKS = { burstMax: 256, perSecondMax: 20, knownS: 60 } as const;
 
 export type ArpRates = {
   /** For each slot, the hash of its message and how often that message was seen in this second. */
@@ -18,6 +20,10 @@ export type ArpRates = {
   second: number;
   /** A leaky bucket of all messages. */
   level: number;
+  /** For each /16, the second until which it is known. */
+  readonly knownUntil: Uint32Array;
+  /** A leaky bucket of the messages from unknown networks. */
+  strangers: number;
 };
 
 export const newArpRates = (): ArpRates => ({
@@ -25,7 +31,21 @@ export const newArpRates = (): ArpRates => ({
   repeats: new Uint32Array(1 << PLACE_BITS),
   second: 0,
   level: 0,
+  knownUntil: new Uint32Array(1 << 16),
+  strangers: 0,
 });
+
+/** Counts the sender's network, and returns whether it is one new network too many. */
+const isForged = (rates: ArpRates, sender: number, other: number): boolean => {
+  const { knownUntil, second } = rates;
+  if (knownUntil[sender >>> 16]! <= second) {
+    if (rates.strangers >= NEW_NETWORKS.burstMax) return true;
+    rates.strangers += 1;
+  }
+  // With proxy ARP, a router answers in the name of any address that is asked for.
+  knownUntil[sender >>> 16] = knownUntil[other >>> 16] = second + NEW_NETWORKS.knownS;
+  return false;
+};
 
 /** Counts a message from `sender` about `other`, both IPv4 addresses, and returns whether it is part of a storm. */
 export const isOfStorm = (
@@ -37,7 +57,9 @@ export const isOfStorm = (
   const second = Math.floor(timeUs / 1e6);
   // Packets from several interfaces arrive slightly out of order, and time can jump back in merged captures.
   if (second > rates.second || second < rates.second - 1) {
-    rates.level = Math.max(0, rates.level - Math.abs(second - rates.second) * PER_SECOND_MAX);
+    const passedS = Math.abs(second - rates.second);
+    rates.level = Math.max(0, rates.level - passedS * PER_SECOND_MAX);
+    rates.strangers = Math.max(0, rates.strangers - passedS * NEW_NETWORKS.perSecondMax);
     rates.second = second;
     rates.repeats.fill(0);
   }
@@ -48,5 +70,5 @@ export const isOfStorm = (
   rates.repeats[place] = repeats;
   if (repeats > REPEATS_MAX || rates.level >= BURST_MAX) return true;
   rates.level += 1;
-  return false;
+  return isForged(rates, sender, other);
 };

@@ -40,7 +40,30 @@ test('one question that a loop repeats is found within a second', async () => {
   expect((await judgeVariant(scenario, 'development', 1, false)).rightS).toBeLessThan(1);
 });
 
+test('senders that are forged from all over the Internet are found within a second', async () => {
+  const make = (scene: Scene): void => {
+    for (let i = 0; i < 2_000; i += 1) ask(scene, i / 800, scene.outside(), ROUTER);
+  };
+  const scenario = { ...scenarioNamed('arp-storm'), make };
+  expect((await judgeVariant(scenario, 'development', 1, false)).rightS).toBeLessThan(1);
+});
+
 test.each([
+  [
+    'the answers of proxy ARP for 1,500 addresses on the Internet',
+    (scene: Scene) => {
+      for (let k = 0; k < 1_500; k += 1) askAndAnswer(scene, k / 1_000, host(1), scene.outside());
+    },
+  ],
+  [
+    "3,000 announcements from a provider's 250 networks",
+    (scene: Scene) => {
+      for (let k = 0; k < 3_000; k += 1) {
+        const own = address(`45.${k % 250}.1.${1 + Math.floor(k / 250)}`);
+        ask(scene, k / 3_000, own, own);
+      }
+    },
+  ],
   [
     '2,000 hosts that ask for their router when a switch is back',
     (scene: Scene) => {
