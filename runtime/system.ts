@@ -368,7 +368,7 @@ class Running {
 
   private async stopNow(reason: Stopped['reason']): Promise<Stopped> {
     const beganMs = performance.now();
-    const times = await haltForShutdown(this.supervision, this.spec);
+    const times = await haltForShutdown(this.supervision, this.deliveries, this.spec);
     this.letters.close();
     const shutdown = await shutDown(this.population, beganMs, times, {
       report: (event) => this.report(event),

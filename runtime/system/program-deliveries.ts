@@ -7,6 +7,7 @@
  */
 import { isDelivery } from '#native/lanes/fields.ts';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
+import { pause } from '#native/pause.ts';
 import { hex } from '#proto/bytes.ts';
 import { err, ok } from '#proto/result.ts';
 import type { Address } from '../actor.ts';
@@ -63,6 +64,7 @@ export class ProgramDeliveries {
   private readonly backlogs = new Map<string, Backlog>();
   private bytes = 0;
   private last = 0;
+  private isClosed = false;
   private courier: Member | 'starting' | undefined;
   /** The courier's thread, provided that all open deliveries have been posted to it. */
   private thread: Thread | undefined;
@@ -80,7 +82,7 @@ export class ProgramDeliveries {
     message: Message,
     deadlineMs: number,
   ): Promise<SystemDeliveryOutcome> {
-    if (this.on.isStopping()) return err('stopped');
+    if (this.isClosed || this.on.isStopping()) return err('stopped');
     if (receiver === undefined) return err('no-such-actor');
     // The courier keeps the first layout that it sees for a receiver, so one wrong address would garble all later messages.
     const own = loadedDeclaration(receiver, this.on.population.protocols);
@@ -100,6 +102,18 @@ export class ProgramDeliveries {
   /** The number of open deliveries if this actor is the courier, and otherwise 0. */
   count(member: Member): number {
     return member === this.courier ? this.open.size : 0;
+  }
+
+  /** Refuses further deliveries. If the courier is starting, returns a promise that waits up to `ms` for it. */
+  close(ms: number): Promise<void> | undefined {
+    this.isClosed = true;
+    const untilMs = performance.now() + ms;
+    const isAwaited = (): boolean =>
+      this.courier === 'starting' && !this.on.isStopping() && performance.now() < untilMs;
+    const wait = async (): Promise<void> => {
+      while (isAwaited()) await pause(LOOK_MS);
+    };
+    return isAwaited() ? wait() : undefined;
   }
 
   /** Ends all open deliveries, because there is no courier to carry them. */

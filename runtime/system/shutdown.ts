@@ -22,6 +22,8 @@ export type ShutdownTimes = {
   /** The time for stopping after all draining. Its last part is reserved for terminating actors that did not stop. */
   readonly stopMs: number;
   readonly settleMs?: number | undefined;
+  /** How long the shutdown has waited for the courier. The phases do not lose that time. */
+  readonly waitedMs?: number;
 };
 export const STOP_MS = 4000;
 const RESERVE_PART = 0.375;
@@ -44,16 +46,22 @@ const [HALT_MS, HALT_HURRIED_MS] = [2000, 100];
 /** Ends all starts and restarts, and returns the times for the rest of the shutdown. */
 export const haltForShutdown = async (
   supervision: Supervision,
+  deliveries: { close(ms: number): Promise<void> | undefined },
   { shutdown: phases = SHUTDOWN_PHASES, settleMs = 0 }: SystemSpec,
 ): Promise<ShutdownTimes> => {
   const { first } = supervision;
   const isPatient = first.isOver || (settleMs > 0 && supervision.isUp);
   const times = isPatient ? { phases, stopMs: STOP_MS, settleMs } : hurried(phases);
   first.fail(new Error('the system was stopped before it had started'));
+  // The halt would cancel the start of the courier, and with it the program's first deliveries. In all other cases it comes at once.
+  const closedMs = performance.now();
+  const courier = deliveries.close(times.settleMs ?? 0);
+  if (courier !== undefined) await courier;
+  const waitedMs = performance.now() - closedMs;
   // A start in progress gets only a short time to finish. After that its thread is terminated.
   const haltMs = first.isOver ? HALT_MS : HALT_HURRIED_MS;
   await withDeadline(supervision.halt(), haltMs, 'halt').catch(() => {});
-  return times;
+  return { ...times, waitedMs };
 };
 
 /** How long a busy thread has to begin a drain. A longer wait counts against the drain's time. */
@@ -203,7 +211,7 @@ const warnOfLate = ({ members }: Population, { late }: Course, on: ShutdownListe
 export const shutDown = async (
   population: Population,
   beganMs: number,
-  { phases, stopMs, settleMs = 0 }: ShutdownTimes,
+  { phases, stopMs, settleMs = 0, waitedMs = 0 }: ShutdownTimes,
   on: ShutdownListener,
 ): Promise<ShutdownReport> => {
   const stoppedBefore = new Set(population.members.filter((m) => m.state === 'stopped'));
@@ -213,7 +221,7 @@ export const shutDown = async (
   const toProxies = population.census.proxies().flatMap((proxy) => on.told(proxy) ?? []);
   // Tells left unsent become dead letters.
   const sent = withDeadline(Promise.all(toProxies), PROXIES_MS, 'proxies').catch(() => {});
-  let drainedMs = beganMs;
+  let drainedMs = beganMs + waitedMs;
   for (const phase of phases) {
     // Nobody becomes idle before the sources have stopped.
     const mayWait = phase.name !== 'sources' && membersIn(population, phase.name).length > 0;

@@ -186,6 +186,17 @@ test('the death of the courier does not concern the root, and turns no refusal i
   expect(await refused).toBe('RangeError');
 });
 
+test('with settleMs, a shutdown waits for the very first delivery, and refuses later ones', async () => {
+  const options = { dataDir: fileOf('brief'), spares: 0, settleMs: LONG_MS };
+  const system = await startSystem({ ...options, children: [line('once')] });
+  const first = send(system, 'once', 'a');
+  const stopped = system.stop();
+  expect(await send(system, 'once', 'late')).toBe('stopped');
+  expect(await stopped).toMatchObject({ late: [] });
+  expect(await first).toBe('ok');
+  expect(jobsOf('once')).toEqual(['a']);
+});
+
 test('what was acknowledged survives kill -9, and the next run is not taken for a duplicate', async () => {
   const program = path.join(import.meta.dirname, 'durable/depositor.ts');
   const dataDir = fileOf('killed');
