@@ -38,6 +38,8 @@ const RESTARTS = {
   intensity: { restarts: 100, periodS: 1 },
   backoff: { firstMs: 10, mostMs: 500 },
 };
+/** No supervisor repeats the first start of a child, so that is done here. */
+const STARTS_MAX = 3;
 
 type Surroundings = {
   readonly population: Population;
@@ -86,7 +88,9 @@ export class ProgramDeliveries {
     if (receiver === undefined) return err('no-such-actor');
     // The courier keeps the first layout that it sees for a receiver, so one wrong address would garble all later messages.
     const own = loadedDeclaration(receiver, this.on.population.protocols);
-    const to = { ...address, declaration: own ?? address.declaration };
+    // Further properties of the address might not be cloneable.
+    const { name, branch, declaration } = address;
+    const to = { name, ...(branch !== undefined && { branch }), declaration: own ?? declaration };
     // A later child of the same name may have another layout, and its acknowledgements would cover numbers that it never saw.
     if (receiver.place.startId !== undefined) to.branch += `#${receiver.place.startId}`;
     if (!isDelivery(to.declaration[message.kind] ?? {})) return err('no-such-actor');
@@ -146,7 +150,7 @@ export class ProgramDeliveries {
     return one;
   }
 
-  private async start(): Promise<void> {
+  private async start(attempt = 1): Promise<void> {
     const { children, population, isStopping } = this.on;
     this.courier = 'starting';
     const name = `program-${hex(crypto.getRandomValues(new Uint8Array(8)))}`;
@@ -158,6 +162,7 @@ export class ProgramDeliveries {
     this.courier = population.census.memberAt(`${name}.courier`);
     if (started.ok && this.courier !== undefined) return this.look();
     if (started.ok || isStopping()) return this.end();
+    if (started.error === 'failed' && attempt < STARTS_MAX) return this.start(attempt + 1);
     this.end(started.error === 'too-many' ? 'too-many' : new Error(started.reason));
   }
 

@@ -85,6 +85,12 @@ describe('on one node', () => {
     expect(jobsOf('other')).toEqual(['a', 'b']);
   });
 
+  test('an address may have further properties, as for a tell', async () => {
+    const named = { ...clerk, toString: () => 'clerk' };
+    const outcome = await system.deliver(named, { kind: 'job', text: 'a' }, LONG_MS);
+    expect(outcome).toMatchObject({ ok: true });
+  });
+
   test('poison fails alone, and a receiver that ends fails what it has not confirmed', async () => {
     await start('frail');
     const sent = ['a', 'poison', 'b'].map((text) => send(system, 'frail', text));
@@ -184,6 +190,16 @@ test('the death of the courier does not concern the root, and turns no refusal i
   expect(await send(system, 'narrow', 'a')).toBe('ok');
   await system.kill(courierOf(system)!);
   expect(await refused).toBe('RangeError');
+});
+
+test('a courier that dies while it starts is replaced', async () => {
+  const options = { dataDir: fileOf('young'), spares: 0, children: [line('patient')] };
+  const system = await startSystem(options, () => {});
+  onTestFinished(async () => void (await system.stop()));
+  const sent = expectOk(['a', 'b'].map((text) => send(system, 'patient', text)));
+  await once(process, 'worker');
+  await Promise.all([system.kill(courierOf(system)!), sent]);
+  expect(jobsOf('patient')).toEqual(['a', 'b']);
 });
 
 test('with settleMs, a shutdown waits for the very first delivery, and refuses later ones', async () => {
