@@ -246,6 +246,15 @@ const stopperOf = (worker: Worker, { custody, thread }: ThreadSetup, gone: Promi
 const acceptsDebuggers = (): boolean =>
   process.features.inspector && process.getBuiltinModule('node:inspector').url() !== undefined;
 
+/**
+ * comlink keeps this function until the thread's proxy has been collected. A closure of `spawnThread` would hold that proxy, so the
+ * thread's handle and its system would stay in memory for ever.
+ */
+const wakerOf = ({ wakers: memory, thread }: ThreadSetup): (() => void) => {
+  const wakers = openWakers(memory);
+  return () => wakers.posted(thread);
+};
+
 /** Sends a blank thread its setup, and returns a handle on the thread. */
 export const spawnThread = (
   { worker, control, calls }: Blank,
@@ -255,8 +264,7 @@ export const spawnThread = (
 ): Thread => {
   resetCustody(setup.custody, setup.thread);
   sendSetup(worker, setup);
-  const wakers = openWakers(setup.wakers);
-  const posted = (): void => wakers.posted(setup.thread);
+  const posted = wakerOf(setup);
   expose(main, endpoint(calls, posted));
   const remote = wrap<ThreadControl>(endpoint(control, posted));
   let alive = true;
