@@ -1,12 +1,17 @@
 /** A durable mailbox in a topic: sender and receiver on two nodes, which need never run at the same time. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { writeKeyPair } from '#native/crypto.ts';
+import { startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
+import { BUNDLED } from '#test/kit/node/bundled.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { random } from '#test/kit/simulator/random.ts';
+import { clerk, clerkLine, jobsIn } from '../../runtime/durable/clerk.ts';
 import type { Given } from '../../runtime/durable/program.ts';
 import { begin, expectAll, handled } from '../../runtime/durable/running.ts';
 import { onBroker, plainAddress } from './broker.ts';
@@ -50,6 +55,27 @@ onBroker('durable mailboxes', () => {
     await until(() => handled(file).each === last);
     await Promise.all(again.map((one) => one.kill()));
     expectAll(file, last);
+  });
+
+  test('what system.deliver has acknowledged survives kill -9 and the loss of the disk', async () => {
+    const program = path.join(import.meta.dirname, '../../runtime/durable/depositor.ts');
+    const jobs = path.join(made.path, 'jobs');
+    const args = [...BUNDLED, program, path.join(made.path, 'lost'), jobs, 'a', 'b'];
+    const env = { ...process.env, DEPOSITOR_BROKER: plainAddress() };
+    const child = spawn(process.execPath, args, { env, stdio: 'inherit' });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    expect(await once(child, 'exit')).toEqual([null, 'SIGKILL']);
+    expect(jobsIn(jobs)).toEqual([]);
+    const system = await startSystem({
+      ...{ dataDir: path.join(made.path, 'new'), spares: 0, kafka: { brokers: [plainAddress()] } },
+      children: [{ ...clerkLine('clerk', jobs), durable: { topic: 'deposits' } }],
+    });
+    onTestFinished(async () => void (await system.stop()));
+    await until(() => jobsIn(jobs).length >= 2);
+    const outcome = await system.deliver(clerk, { kind: 'job', text: 'c' }, 600_000);
+    expect(outcome).toMatchObject({ ok: true });
+    await until(() => jobsIn(jobs).includes('c'));
+    expect(jobsIn(jobs)).toEqual(['a', 'b', 'c']);
   });
 
   test('senders of the same name that two nodes have started are told apart', async () => {
