@@ -93,6 +93,11 @@ export class OwnMessages {
     this.aside.push(item);
   }
 
+  hasMovedFrom(sender: number): boolean {
+    for (const { from } of this.aside) if (from === sender) return true;
+    return false;
+  }
+
   /** Queues messages before those that were put back earlier, because they are older. */
   putBack(items: readonly Own[]): void {
     this.ahead += items.length;

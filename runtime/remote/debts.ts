@@ -49,6 +49,14 @@ export class Debts {
     return this.owed.get(actor)! <= RESUMED_BYTES;
   }
 
+  /** Drops a question that still waits for credit, because its cancellation would reach the peer first and be ignored. */
+  withdraw(question: number): void {
+    for (const all of this.waiting.values()) {
+      const at = all.findIndex(({ item }) => item.what === 'ask' && item.n === question);
+      if (at >= 0) all.splice(at, 1);
+    }
+  }
+
   hasUnsent(sender: number): boolean {
     return [...this.waiting.values()].some((all) => all.some(({ item }) => item.from === sender));
   }

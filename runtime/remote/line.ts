@@ -322,6 +322,7 @@ export class Line implements Way {
 
   send(item: Item, costs = 0): void {
     if (!this.isUp || (item.what === 'no-room' && !this.hearsNoRoom)) return;
+    if (item.what === 'give-up') this.debts.withdraw(item.n);
     if (costs > 0) {
       this.loads.sent(item);
       if (!this.debts.spend(item, costs)) this.stage.ignore(this.mailboxes.get(item.to)!);

@@ -173,6 +173,7 @@ export class Stage {
 
   /** Whether something that an actor here has written still waits for one of these stand-ins. */
   hasUnsent(actor: number, standIns: ReadonlyMap<number, Mailbox>): boolean {
+    if (standIns.values().some(({ local }) => local.hasMovedFrom(actor))) return true;
     return this.ground.wiring.links.from(actor).some(({ to, memory }) => {
       if (!standIns.has(to)) return false;
       const lane = laneView(memory);
