@@ -176,7 +176,10 @@ export class Line implements Way {
     for (const index of standIns) {
       const fault = this.roster.faultOf(index);
       if (fault === undefined) this.rise(index);
-      else stage.log('error', fault);
+      else {
+        stage.log('error', fault);
+        stage.miss(index);
+      }
     }
     this.terminations.begin();
     this.children.begin();

@@ -6,6 +6,7 @@ import { DELIVERY, KIND_MASK, REPLY } from '#native/lanes/record.ts';
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Result } from '#proto/result.ts';
 import type { Actor, Address, LogLevel } from '../actor.ts';
+import { KEEPER } from '../durable/keeping.ts';
 import { backlogBytesMax } from '../mailbox/backlog-limit.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { lanesOf, readAgain, stopReading } from '../mailbox/unheard.ts';
@@ -74,13 +75,15 @@ export class Stage {
     return { name: me, address: all.find(({ name }) => name === me)!.address, atMs: unixMs() };
   }
 
-  /** The node of each actor of the topology, by path. */
+  /** The node of each actor of the topology, by path. Keepers here are left out, because every node runs one for each topic. */
   placement(): ReadonlyMap<string, string> {
     const { places, nodes } = this.ground.setup;
     return new Map(
-      places.flatMap(({ path, origin, at = nodes!.me }) =>
-        origin === undefined && path !== programPath(at) ? [[path, at]] : [],
-      ),
+      places
+        .filter(({ actor, at }) => actor !== KEEPER || at !== undefined)
+        .flatMap(({ path, origin, at = nodes!.me }) =>
+          origin === undefined && path !== programPath(at) ? [[path, at]] : [],
+        ),
     );
   }
 
@@ -329,7 +332,7 @@ export class Stage {
       this.ground.host.dead(standIn, 'actor-stopped', path, 'tell', true);
   }
 
-  /** Notifies the watchers of a stand-in that has never run that its node was not reached in time. */
+  /** Notifies the watchers of a stand-in that has never run that its actor cannot be reached. */
   miss(actor: number): void {
     const { register } = this.ground.machine;
     const { firstLife = 0 } = this.places[actor]!;

@@ -6,7 +6,8 @@ import { comparing } from '#runtime/remote/disagreements.ts';
 import type { Hello } from '#runtime/remote/hello.ts';
 import type { Stage } from '#runtime/remote/stage.ts';
 import { until } from '#test/kit/actors/system.ts';
-import { scriptedLine, who } from '../scripts.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
+import { counted, run, scriptedLine, who } from '../scripts.ts';
 import { nodesOf } from './pair.ts';
 
 test('status names an actor that each node places on the other, until one is corrected', async () => {
@@ -24,6 +25,25 @@ test('status names an actor that each node places on the other, until one is cor
   await begin('away', tree('away'));
   await until(async () => (await who(home, 'engine')) === 'engine');
   await until(() => Object.keys(disagreementsOf(home.tree())).length === 0);
+});
+
+test('it is no disagreement that every node writes to the topic of a durable mailbox', async () => {
+  const begin = await nodesOf(['home', 'away']);
+  const kafka = { brokers: [`127.0.0.1:${await freePort()}`] };
+  const shop = scriptedLine('shop', { at: 'away', durable: { topic: 'orders' } });
+  const tree = { kafka, children: [shop] };
+  const [home] = await Promise.all([begin('home', tree), begin('away', tree)]);
+  await until(async () => (await who(home, 'shop')) === 'shop');
+  expect(disagreementsOf(home.tree())).toEqual({});
+});
+
+test('a watcher hears that an actor is unreachable if its node is reached but does not offer it', async () => {
+  const begin = await nodesOf(['home', 'away']);
+  const host = scriptedLine('host', { at: 'home' });
+  const home = await begin('home', { children: [host, scriptedLine('far', { at: 'away' })] });
+  await run(home, 'host', ({ fx, to }) => fx.watch(to('far'), { kind: 'end' }));
+  await begin('away', { children: [host] });
+  expect(await counted(home, 'host', 'end_unreachable', 1)).toBe(1);
 });
 
 const ADDRESS = '/ip4/10.0.0.2/tcp/7400';

@@ -52,6 +52,7 @@ const node = (name: string, own: number, scorer: Declaration, other: () => Node)
     pauses: { cutShort: () => {} },
     ignore: (one: unknown) => ignored.add(one),
     listen: (one: unknown) => ignored.delete(one),
+    miss: () => {},
     log: (_: string, text: string) => log.push(text),
   };
   const write = (frame: Uint8Array): void => void other().inbox.push(frame.slice());
