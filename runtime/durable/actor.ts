@@ -37,11 +37,13 @@ export const keeperOf = (
     const isLocalName = origin !== undefined && keeping.writer !== undefined;
     return isLocalName ? `${programPath(keeping.writer)}.${path}` : path;
   };
+  const firstLifeOf = (own: string): number =>
+    places.find(({ path, vacant }) => path === own && !vacant)?.firstLife ?? 0;
   return {
     self: { name: KEEPER, declaration: self.declaration },
     core: coreOf(to, membersOf(to, keeping.path, places)),
     sends: [to],
-    io: ioOf(self.declaration, keeping, pathOf),
+    io: ioOf(self.declaration, keeping, pathOf, firstLifeOf),
     endlessCommands: ['read'],
   };
 };

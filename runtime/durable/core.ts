@@ -12,6 +12,8 @@ type Own =
   | { readonly kind: '\0refused'; readonly delivery: Delivered; readonly why: string }
   /** The next stored message to deliver to the receiver. */
   | { readonly kind: '\0due'; readonly seq: number; readonly message: Message }
+  /** The search for the next readable letter has paused. */
+  | { readonly kind: '\0paused' }
   | { readonly kind: '\0ended'; readonly seq: number; readonly result: DeliveryOutcome };
 export type Self = Received | Own;
 
@@ -21,6 +23,8 @@ export type Commands = {
   ended: number;
   /** Leaves the letter on disk until the next start, and frees its in-flight slot for letters to other pool members. */
   left: number;
+  /** Continues a paused search in the next turn of the event loop. */
+  resume: null;
   /** Starts delivering stored letters, and reads the topic, if there is one, until the mailbox closes. */
   read: null;
 };
@@ -50,6 +54,8 @@ export const coreOf = (
           seq,
         } as never);
       }
+      case '\0paused':
+        return fx.io('resume', null);
       case '\0ended': {
         const { seq, result } = message;
         // A receiver that has stopped permanently may run again after the system restarts, so the letter stays stored.

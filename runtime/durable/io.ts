@@ -2,6 +2,7 @@
  * Writes arriving messages to disk, many in one transaction, and passes them to the core in bounded batches. With a topic, messages
  * go there first, and the receiver's node copies them to its disk.
  */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Declaration, Delivered, Io, IoPort } from '../actor.ts';
 import type { Commands, Self } from './core.ts';
@@ -16,6 +17,8 @@ const OPEN_MAX = 256;
 const OPEN_BYTES = 16 << 20;
 /** The mailboxes of a node share a thread. Above this sum, each has only one letter in flight. */
 const THREAD_BYTES = 512 << 20;
+/** The unreadable letters that are skipped in one turn. A whole backlog can take longer than an actor may take to start. */
+const SKIPPED_MAX = 8192;
 const NAMED_MAX = 64;
 const MIB = 1 << 20;
 /** A full mailbox accepts messages again once this share is free, not after each handled message. */
@@ -62,7 +65,9 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
   return {
     unreadable: (): number => unreadable,
     pump: (): void => {
-      while (!isClosed && hasRoom() && next());
+      const limit = unreadable + SKIPPED_MAX;
+      while (!isClosed && unreadable < limit && hasRoom() && next());
+      if (unreadable === limit) port.deliver({ kind: '\0paused' });
       port.gauge('kept_messages', letters.held().count);
     },
     ended: (seq: number): void => {
@@ -99,7 +104,7 @@ const roomIn = (
   let isFull = false;
   let isDeleted = false;
   return () => {
-    // Opening a new file would lose the backlog, and the receiver would take its numbers for duplicates.
+    // Opening a new file would lose the backlog.
     if (!isDeleted && letters.isDeleted()) {
       isDeleted = true;
       const remedy = 'restart the system once the backlog is handled';
@@ -112,7 +117,8 @@ const roomIn = (
     const isOver = bytes >= maxMb * MIB * (isFull ? 1 - ROOM_SHARE : 1);
     if (isOver && !isFull) {
       const text = `${count} messages wait for ${path}, ${maxMb} MiB: its senders wait until it has handled some`;
-      const stuck = `. It cannot read ${unreadable()} of them: start a compatible release, or raise maxMb`;
+      const some = unreadable() < SKIPPED_MAX ? unreadable() : `at least ${unreadable()}`;
+      const stuck = `. It cannot read ${some} of them: start a compatible release, or raise maxMb`;
       port.log('error', unreadable() === 0 ? text : text + stuck);
     }
     isFull = isOver;
@@ -120,9 +126,25 @@ const roomIn = (
   };
 };
 
+/**
+ * The receiver remembers its keeper's numbers across the keeper's restarts, and would take those of a new file for duplicates. So such a
+ * file counts on from the clock in microseconds, which is ahead of any earlier file.
+ */
+const lettersOf = (port: IoPort<Self>, isRestart: boolean): Letters => {
+  const file = join(port.dataDir, LETTERS_FILE);
+  if (!isRestart || existsSync(file)) return openLetters(file);
+  port.log('error', `${file} is missing, so the mailbox restarts without its backlog`);
+  return openLetters(file, Math.floor(port.now() * 1000));
+};
+
 /** The letters of one mailbox, on the disk of its actor's node. */
-export const openDesk = (declaration: Declaration, keeping: Keeping, port: IoPort<Self>) => {
-  const letters = openLetters(join(port.dataDir, LETTERS_FILE));
+export const openDesk = (
+  declaration: Declaration,
+  keeping: Keeping,
+  port: IoPort<Self>,
+  isRestart = false,
+) => {
+  const letters = lettersOf(port, isRestart);
   const hands = handing(letters, declaration, port);
   const waiting: Sent[] = [];
   const handled: number[] = [];
@@ -144,6 +166,7 @@ export const openDesk = (declaration: Declaration, keeping: Keeping, port: IoPor
     hasRoom,
     dropHandled,
     pump: hands.pump,
+    resume: work,
     stopHanding: hands.close,
     keep: (sent: Sent): Promise<void> => {
       waiting.push(sent);
@@ -167,10 +190,13 @@ export const ioOf =
     declaration: Declaration,
     keeping: Keeping,
     pathOf: (actor: number) => string,
+    firstLifeOf: (path: string) => number,
   ): Io<object, Self, Commands> =>
   async (_, port) => {
     const { topic, isHere } = keeping;
-    const desk = topic === undefined || isHere ? openDesk(declaration, keeping, port) : undefined;
+    const isRestart = port.incarnation > firstLifeOf(port.path);
+    const desk =
+      topic === undefined || isHere ? openDesk(declaration, keeping, port, isRestart) : undefined;
     const post =
       topic === undefined
         ? undefined
@@ -190,6 +216,7 @@ export const ioOf =
         },
         ended: (seq) => desk?.ended(seq),
         left: (seq) => desk?.left(seq),
+        resume: () => desk?.resume(),
         read: () => {
           desk?.pump();
           return post?.read();

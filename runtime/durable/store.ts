@@ -11,10 +11,11 @@ import { LAST_RECORDS_TABLE, lastRecords } from './last-records.ts';
 import { LAYOUTS_TABLE, layoutsIn } from './layouts.ts';
 import type { Letter } from './letter.ts';
 
-const MIGRATIONS = [
+const migrationsOf = (lastSeq: number): readonly string[] => [
   `CREATE TABLE letters (
      seq INTEGER PRIMARY KEY AUTOINCREMENT, sender TEXT NOT NULL, n INTEGER NOT NULL, kind TEXT NOT NULL,
      layout TEXT NOT NULL, trace TEXT NOT NULL, body BLOB NOT NULL);
+   INSERT INTO sqlite_sequence VALUES ('letters', ${lastSeq});
    CREATE TABLE senders (name TEXT PRIMARY KEY, last INTEGER NOT NULL) WITHOUT ROWID;
    ${READ_MARKS_TABLE}`,
   LAST_RECORDS_TABLE,
@@ -92,8 +93,9 @@ const adderIn = (store: Store): ((letter: Letter) => number) => {
   };
 };
 
-export const openLetters = (file: string) => {
-  const { store, isDeleted, close } = claim(file, { migrations: MIGRATIONS });
+/** A new file numbers its letters from above `lastSeq`. */
+export const openLetters = (file: string, lastSeq = 0) => {
+  const { store, isDeleted, close } = claim(file, { migrations: migrationsOf(lastSeq) });
   const reading = readingIn(store);
   const senders = sendersIn(store);
   const add = adderIn(store);

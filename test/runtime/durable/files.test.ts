@@ -1,5 +1,5 @@
 /** What a durable mailbox takes of the disk, and what it does when its files are deleted. */
-import { renameSync, rmSync, statSync } from 'node:fs';
+import { cpSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { lockFile } from '#native/file-lock.ts';
@@ -11,7 +11,9 @@ import { LETTERS_FILE } from '#runtime/durable/keeping.ts';
 import { LAYOUTS_MAX } from '#runtime/durable/layouts.ts';
 import { sealed } from '#runtime/durable/letter.ts';
 import { openLetters } from '#runtime/durable/store.ts';
+import { startSystem } from '#runtime/library.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { counted, scriptedLine, to } from '../scripts.ts';
 
 const currency = oneOf('EUR', ...Array.from({ length: 160 }, (_, k) => `C${k}`));
 const { declaration } = address('shop', { order: delivery({ id: u32, currency }) });
@@ -114,4 +116,37 @@ test('a mailbox that is full of the letters of another release says what helps',
   pump();
   expect(hasRoom()).toBe(false);
   expect(said.at(-1)).toContain('cannot read 5000 of them: start a compatible release');
+});
+
+const startShop = async (dataDir: string) => {
+  const children = [scriptedLine('shop', { durable: true })];
+  const system = await startSystem({ dataDir, spares: 0, children }, () => {});
+  onTestFinished(async () => void (await system.stop()));
+  return { system, post: () => system.deliver(to('shop'), { kind: 'job', key: '', n: 0 }) };
+};
+
+test('a long run of unreadable letters is skipped in several turns, and later letters are handled', async () => {
+  const { letters, pump, heard, dataDir } = opened();
+  letters.keep([...orders(9000).map((one) => ({ ...one, kind: 'refund' })), order(9001)]);
+  pump();
+  expect(heard).not.toContain('due');
+  const job = { kind: 'job', key: '', n: 0 };
+  letters.keep([sealed(to('shop').declaration, job, { sender: 'till', n: 9002, trace: '' })]);
+  letters.close();
+  const root = path.dirname(dataDir);
+  cpSync(dataDir, path.join(root, 'mailboxes', 'shop'), { recursive: true });
+  const { system } = await startShop(root);
+  expect(await counted(system, 'shop', 'job', 1)).toBe(1);
+});
+
+test('what a mailbox acknowledges after a restart without its files is handled', async () => {
+  const folder = temporaryFolder('durable-files-');
+  onTestFinished(folder.remove);
+  const { system, post } = await startShop(folder.path);
+  for (const count of [1, 2, 3]) {
+    expect(await post()).toMatchObject({ ok: true });
+    expect(await counted(system, 'shop', 'job', count)).toBe(count);
+    rmSync(path.join(folder.path, 'mailboxes'), { recursive: true });
+    await system.inside.restart('mailboxes.shop');
+  }
 });
