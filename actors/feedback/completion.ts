@@ -4,7 +4,7 @@
  */
 import type { Answered } from '#runtime/actor.ts';
 import { persistence } from '../persistence/protocol.ts';
-import { unacked, unseenPolicies } from './ledger.ts';
+import { newestHeight, unacked, unseenPolicies } from './ledger.ts';
 import type { Fx, Self, State } from './state.ts';
 
 const STATUS_DEADLINE_MS = 1000;
@@ -63,10 +63,6 @@ export const completeIfSettled = (state: State, fx: Fx, atMs: number): void => {
   fx.ask(persistence, { kind: 'status' }, { kind: 'projector' }, STATUS_DEADLINE_MS);
 };
 
-/** The newest height on which f+1 validators agree. */
-const newestHeight = ({ ledger }: State): number =>
-  Math.max(0, ...[...ledger.heights.values()].filter((e) => e.policies >= 0).map((e) => e.height));
-
 export const onProjector = (
   state: State,
   result: Answered<typeof persistence, 'status'>,
@@ -75,7 +71,7 @@ export const onProjector = (
 ): void => {
   state.asksProjector = false;
   if (state.complete || !isSettled(state)) return;
-  const height = newestHeight(state);
+  const height = newestHeight(state.ledger);
   const isThere = result.ok ? result.value.height >= height : result.error === 'no-such-actor';
   if (!isThere && atMs - state.settledAtMs < state.config.projectionWaitMs) return;
   if (!isThere) {

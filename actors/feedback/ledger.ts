@@ -247,9 +247,13 @@ const forgetOutlived = (ledger: Ledger, newest: number): void => {
   keepNewest(ledger, unanswered);
 };
 
+/** The newest height on which f+1 validators agree. A faulty one can report any height. */
+export const newestHeight = ({ heights }: Ledger): number =>
+  Math.max(0, ...[...heights.values()].filter((e) => e.policies >= 0).map((e) => e.height));
+
 /** Forgets heights and policies that are settled; the durable store keeps them. */
 export const settle = (ledger: Ledger, keepHeights: number): void => {
-  const newest = Math.max(0, ...ledger.heights.keys());
+  const newest = newestHeight(ledger);
   forgetOutlived(ledger, newest);
   const byHeight = Map.groupBy(ledger.policies.values(), ({ height }) => height);
   keepNewest(ledger, byHeight.get(0) ?? []);

@@ -108,3 +108,14 @@ test('a detection ends about as cheaply beyond the bound as below it', () => {
   const below = Math.max(10_000, costOf(0));
   expect(costOf(1)).toBeLessThan(10 * below);
 });
+
+test('a height that one validator has made up makes no run wait for an acknowledged policy', () => {
+  const ledger = newLedger();
+  const word = { said: '', policies: 1 };
+  sayHeight(ledger, 1_000_000, { ...word, validator: 'faulty' }, 4);
+  sawPolicy(ledger, 'p1', 1, 0);
+  sawAck(ledger, 'p1', applied, 0);
+  settle(ledger, 64);
+  for (const validator of ['a', 'b']) sayHeight(ledger, 1, { ...word, validator }, 4);
+  expect(unseenPolicies(ledger)).toBe(0);
+});
