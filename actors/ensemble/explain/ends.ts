@@ -13,7 +13,7 @@ import { NAMES_MAX } from '../names.ts';
 import { percent } from './figures.ts';
 import { countsPeers } from './habit-words.ts';
 
-/** Addresses, or flooded networks as targets, in canonical form, which is safe to use in a filter. A list is empty if the addresses are many or unknown. */
+/** Addresses or networks in canonical form, which is safe to use in a filter. A list is empty if the addresses are many or unknown. */
 export type Ends = { readonly sources: readonly string[]; readonly targets: readonly string[] };
 
 const names = z.array(z.string()).max(NAMES_MAX);
@@ -53,12 +53,20 @@ const networksIn = (evidence: Json): readonly string[] => {
 const hasManyPeers = ({ engines }: AnomalyPayload): boolean =>
   engines.some(({ reasons }) => reasons.some(({ feature }) => countsPeers(feature)));
 
+/** The /64 of a scanner that keeps changing its address; '' for any other incident. */
+const scannerNetworkOf = ({ engines }: AnomalyPayload, evidence: Json): string => {
+  const isRotated = engines.some(({ reasons }) => reasons[0]?.feature === 'habit.rotatedProbes');
+  const source = isRotated && parseIp(flow.safeParse(evidence).data?.subject.source ?? '');
+  return source ? formatCidr(networkOf(source)) : '';
+};
+
 export const endsOf = (payload: AnomalyPayload, evidence: Json): Ends => {
   const { src_ip, dst_ip } = payload;
   const { sources, targets } = recordedIn(payload, evidence);
   const peers = hasManyPeers(payload) ? [] : targets;
+  const scanner = src_ip === '' ? scannerNetworkOf(payload, evidence) : '';
   return {
-    sources: addressesIn(src_ip === '' ? sources : [src_ip]),
+    sources: scanner !== '' ? [scanner] : addressesIn(src_ip === '' ? sources : [src_ip]),
     targets: [...addressesIn(dst_ip === '' ? peers : [dst_ip]), ...networksIn(evidence)],
   };
 };
@@ -106,13 +114,6 @@ const othersOf = ({ src_ip }: AnomalyPayload, evidence: Json): readonly string[]
   ];
 };
 
-/** The /64 of a scanner that keeps changing its address; '' for any other incident. */
-const scannerNetworkOf = ({ engines }: AnomalyPayload, evidence: Json): string => {
-  const isRotated = engines.some(({ reasons }) => reasons[0]?.feature === 'habit.rotatedProbes');
-  const source = isRotated && parseIp(flow.safeParse(evidence).data?.subject.source ?? '');
-  return source ? formatCidr(networkOf(source)) : '';
-};
-
 export type EndWords = {
   readonly from: string;
   readonly to: string;
@@ -136,14 +137,11 @@ export const endWords = (payload: AnomalyPayload, evidence: Json): EndWords => {
   const isCarpet = networksIn(evidence).length > 0;
   const senders = isCarpet ? 'external addresses' : (SENDERS[payload.type] ?? 'several addresses');
   const hints = targets.length === 0 ? hintOf(evidence) : [];
-  const mayBeOne = hints.length > 0 && !hasManyPeers(payload);
+  // The window of a busy host has several peers, even if the finding is about one connection.
+  const mayBeOne = (hints.length > 0 || payload.type !== 'port_scan') && !hasManyPeers(payload);
   const receivers = mayBeOne ? 'one or more addresses' : 'several addresses';
   return {
-    from:
-      listed(sources) ||
-      payload.src_ip ||
-      scannerNetworkOf(payload, evidence) ||
-      `${senders}${orProtected}`,
+    from: listed(sources) || payload.src_ip || `${senders}${orProtected}`,
     to: listed(targets) || payload.dst_ip || `${receivers}${orProtected}`,
     notes: [
       ...hints,

@@ -44,6 +44,28 @@ const window = z.object({
   }),
 });
 
+const probing = z.object({
+  subject: z.object({
+    ...{ packets: z.number(), synOnly: z.number(), handshakes: z.number() },
+    ...{ unansweredUdp: z.number(), topPortShare: z.number() },
+  }),
+});
+
+/** A payload names one protocol, even for a scan of both TCP and UDP. */
+const isMixedScan = ({ type }: AnomalyPayload, evidence: Json): boolean => {
+  const seen = probing.safeParse(evidence).data?.subject;
+  if (type !== 'port_scan' || seen === undefined) return false;
+  const fewer = Math.min(seen.synOnly - seen.handshakes, seen.unansweredUdp);
+  return fewer > NOTABLE_SHARE * seen.packets;
+};
+
+/** A payload lists only the ports that stood out at some time. That is all of them only for a sweep that keeps to one port. */
+const hasUnlistedPorts = (payload: AnomalyPayload, evidence: Json, { targets }: Ends): boolean => {
+  if (payload.type !== 'port_scan') return false;
+  const share = probing.safeParse(evidence).data?.subject.topPortShare ?? 1;
+  return targets.length === 1 || payload.dst_ports.length > 1 || share < SOLE_SHARE;
+};
+
 export const selectionOf = (payload: AnomalyPayload, evidence: Json): Selection => {
   const ends = endsOf(payload, evidence);
   const plain = { ports: [], sourcePort: 0, isSyn: false, hasFragments: false };
@@ -54,7 +76,8 @@ export const selectionOf = (payload: AnomalyPayload, evidence: Json): Selection 
   }
   const seen = window.safeParse(evidence).data?.subject;
   // A payload names only three protocols, though most of a scan or a flood may have others.
-  if (seen !== undefined && seen.otherPackets > NOTABLE_SHARE * seen.packets) {
+  const hasOthers = seen !== undefined && seen.otherPackets > NOTABLE_SHARE * seen.packets;
+  if (hasOthers || isMixedScan(payload, evidence)) {
     return { ...plain, ...ends, protocol: '' };
   }
   const protocol = (['tcp', 'udp', 'icmp'] as const).find((one) => one === payload.protocol) ?? '';
@@ -66,13 +89,11 @@ export const selectionOf = (payload: AnomalyPayload, evidence: Json): Selection 
   const counted = countedIn(payload);
   const isOnly = (names: readonly string[]): boolean =>
     counted.length > 0 && counted.every((name) => names.includes(name));
-  // A payload lists only the ports that stood out at some time. A scan of one host has also tried others.
-  const isVertical = payload.type === 'port_scan' && ends.targets.length === 1;
   const ports = payload.dst_ports.filter((one) => port.safeParse(one).success);
   const isReflected = counted.includes('reflectedPackets') && seen !== undefined;
   return {
     ...{ ...ends, protocol, hasFragments },
-    ports: isVertical || ports.length > PORTS_MAX ? [] : ports,
+    ports: hasUnlistedPorts(payload, evidence, ends) || ports.length > PORTS_MAX ? [] : ports,
     sourcePort: isReflected && seen.topSourcePortShare >= SOLE_SHARE ? seen.topSourcePort : 0,
     isSyn: protocol === 'tcp' && ends.sources.length === 0 && isOnly(OF_SYN),
   };

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { type AnomalyPayload, STANDARD_INPUT } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
 import { LINUX_VXLAN_PORT } from '#proto/service-ports.ts';
+import { isDenial } from '#proto/threats.ts';
 import { quoted } from '#runtime/cli/shell-words.ts';
 import { COUNTED_AT } from '../flow-times.ts';
 import { instant } from './figures.ts';
@@ -157,6 +158,11 @@ const limitsOf = (payload: AnomalyPayload, { sources, targets, protocol }: Selec
     ...(sources.length > 0 && targets.length === 0 && protocol !== 'arp'
       ? [
           'The individual targets are not known, so the filter also matches other traffic of the source.',
+        ]
+      : []),
+    ...(isDenial(payload.type) && protocol !== '' && !isStorm(payload)
+      ? [
+          'If the flood also used other protocols or ports, the filter leaves them out, although the counts may include them.',
         ]
       : []),
     ...(isDhcpFlood(payload)

@@ -35,7 +35,7 @@ const INTRUSION_WORDS: { readonly [kind in Intrusion]: string } & {
     'sign(s) of exploitation (suspicious requests, name poisoning, or connections that followed)',
 };
 
-/** Statistics that the packaged rules count. */
+/** Statistics that the packaged rules count. All flow rules count `flows`, so their keys include the rule's name. */
 const STATISTICS = lookupTable<string>({
   halfOpen: 'half-open connections',
   synPerHandshake: 'SYN packets per completed handshake',
@@ -83,6 +83,7 @@ const STATISTICS = lookupTable<string>({
   authSessions: 'failed logins or short login sessions',
   guesses: 'failed logins with different credentials, or short SSH and remote desktop sessions',
   flows: 'flows',
+  'slow_dos.flows': 'long connections with little data from the client and none from the server',
   ...INTRUSION_WORDS,
 });
 
@@ -161,6 +162,9 @@ export const reasonWords = (engine: string, reason: Reason): ReasonWords => {
     return { text: `${texts[before] ?? `${name} is ${figure(value)}`} (${held})`, isLimit: true };
   }
   const rule = before === '' ? '' : `rule ${before}: `;
-  const counted = `${STATISTICS[after] ?? after}`.replaceAll('(s)', value === 1 ? '' : 's');
+  const counted = `${STATISTICS[feature] ?? STATISTICS[after] ?? after}`.replaceAll(
+    '(s)',
+    value === 1 ? '' : 's',
+  );
   return { text: `${rule}${figure(value)} ${counted} (${held})`, isLimit: true };
 };
