@@ -21,7 +21,7 @@ import type { Host } from './host.ts';
 import type { Message } from './message.ts';
 import { COURIER } from './program-questions.ts';
 import type { Route } from './routes.ts';
-import type { Snapshot, Snapshots } from './snapshots.ts';
+import { checkFit, type Snapshot, type Snapshots } from './snapshots.ts';
 
 /** Unconfirmed deliveries to one receiver. Further ones fail with `too-many`. */
 export const UNCONFIRMED_MAX = 1024;
@@ -74,9 +74,8 @@ export class Deliveries {
     const channel = this.channelOf(route, route.confirmed);
     this.check(channel, name, n);
     if (n <= channel.confirmed.upTo) {
-      // Later confirmations also cover a number that was rejected for its values, so a restarted courier must see that again.
-      const { snapshots } = this.mailbox;
-      if (this.isCourier) snapshots.release(snapshots.take(route.lane, route.protocol, message));
+      // Later confirmations also cover a number that was rejected for its values, so a sender that repeats it must see that again.
+      if (this.survivesMisfits) checkFit(route.lane, route.protocol, message);
       channel.last = n;
       return this.settle(resume, trace, endOf(channel, n));
     }
@@ -220,6 +219,11 @@ export class Deliveries {
 
   private get isCourier(): boolean {
     return this.mailbox.actor.self.name === COURIER;
+  }
+
+  /** Couriers, keepers and stand-ins carry the messages of others, and go on after one that does not fit. */
+  private get survivesMisfits(): boolean {
+    return this.isCourier || !this.mailbox.snapshots.isNeeded;
   }
 
   private settle(resume: Message, trace: Trace, result: DeliveryOutcome): void {

@@ -151,6 +151,11 @@ export class Sink {
     this.mailbox.receipts.giveUp(delivery);
   }
 
+  /** Counts a tell that can never be written as a dead letter. Only the runtime's own actors use this. */
+  discard(to: Address, message: Message): void {
+    this.host.dead(this.mailbox, 'mailbox-full', to.name, message.kind, true);
+  }
+
   reply(to: ReplyTo<unknown>, answer: object): void {
     if (to?.ask === undefined) wrongArgument(this.host, this.mailbox, 'reply', to);
     this.mailbox.deadlines.answered(to);

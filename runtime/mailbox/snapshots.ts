@@ -2,6 +2,7 @@
  * Copies the messages that are written into their lanes later than the call of `fx`, or more than once. Otherwise a core that reuses a
  * list or a buffer would work until the first full mailbox, and then send wrong data.
  */
+import { BLOB_INLINE_BYTES } from '#native/lanes/codecs.ts';
 import type { Lane } from '#native/lanes/lane.ts';
 import type { Copier, Protocol } from '#native/lanes/layout.ts';
 import { Encoded } from '#native/lanes/nested.ts';
@@ -28,12 +29,25 @@ const UNCOPIED =
   'too many messages are waiting, so their lists, structs and bytes are no longer copied: ' +
   'do not change them after sending, or raise offHeapMb and memoryMb';
 
+/** Throws as writing the message would, and also if its fields together would wait for more slabs than exist. */
+export const checkFit = (lane: Lane, by: Protocol, message: object, answers?: number): void => {
+  let needed = 0;
+  const bytes = (value: Uint8Array): Uint8Array => {
+    if (value.length > BLOB_INLINE_BYTES) needed += Math.ceil(value.length / lane.slabs!.bytes);
+    return value;
+  };
+  by.snapshot(lane, message, { bytes, nested: (_, encoded) => bytes(encoded) }, answers);
+  const count = lane.slabs?.count ?? 0;
+  if (needed > count) throw new RangeError(`its fields need ${needed} slabs, limit ${count}`);
+};
+
 export class Snapshots implements Copier {
   /** This actor's part of the thread's budget. */
   readonly used = { bytes: 0, count: 0 };
   private readonly mailbox: ActorContext;
   private readonly host: Host;
-  private readonly isNeeded: boolean;
+  /** False for stand-ins and keepers, whose messages nobody changes. */
+  readonly isNeeded: boolean;
   /** The copies for the message that is being taken. */
   private taken: Copy[] | undefined;
   /** The newest copy of each large value. One that is sent to several actors is kept once, and takes one slab if it is `shared`. */
@@ -47,6 +61,7 @@ export class Snapshots implements Copier {
 
   /** Throws as writing the message would. `to` is given for an answer. */
   take<M extends object>(lane: Lane, by: Protocol, given: M, to?: ReplyTo<unknown>): Snapshot<M> {
+    if (!this.isNeeded) checkFit(lane, by, given, to?.kind);
     const message = this.isNeeded ? by.snapshot(lane, given, this, to?.kind) : given;
     const copies = this.taken;
     this.taken = undefined;

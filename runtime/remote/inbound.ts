@@ -2,6 +2,7 @@
 import type { Field } from '#native/lanes/fields.ts';
 import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
+import { logMisfit, tellOrDrop } from './misfits.ts';
 import { PassingOn } from './passing-on.ts';
 import { tellRecords, tellsIn } from './records.ts';
 import type { Arrived, Fx, Life, Own, Relayed, Way } from './way.ts';
@@ -25,7 +26,7 @@ export const imported = (
 /** Whether the receiver is a child that has ended permanently. */
 const isOver = ({ children }: Way, to: number): boolean => isReference(to) && !children.isOpen(to);
 
-export const passOn = ({ way, said, mailbox }: Life, to: number, fx: Fx): void => {
+export const passOn = ({ me, way, said, mailbox }: Life, to: number, fx: Fx): void => {
   const own = said.get(to)!;
   for (let next = own.next(); next !== undefined; next = own.next()) {
     const { item, message } = next;
@@ -35,11 +36,13 @@ export const passOn = ({ way, said, mailbox }: Life, to: number, fx: Fx): void =
     try {
       fx.deliver(way.here(to), message as never, n, resume as never);
     } catch (error) {
-      if (!isReference(to) || mailbox!.deliveries.pending !== pending) throw error;
+      if (mailbox!.deliveries.pending !== pending) throw error;
       // A local sender would have crashed. The remote one cannot see, for example, that a child is a pool that takes no deliveries.
-      fx.log('error', (error as Error).message);
-      const outcome = { ...resume, result: { ok: false, reason: 'poison' } };
-      mailbox!.own({ message: outcome, trace: item.trace, cause: CAUSE.answer });
+      if (isReference(to) && !(error instanceof RangeError))
+        fx.log('error', (error as Error).message);
+      else logMisfit(mailbox!, error, 'a delivery', way.here(to));
+      own.refused();
+      way.send(plainItem('poison', to, { n, to: me }));
     }
     way.taken(to, item);
   }
@@ -62,8 +65,20 @@ const deliver = (life: Life, to: number, item: Item, message: Message, fx: Fx): 
   }
   way.taken(to, item);
   // This is a duplicate, sent because the stand-in on the sender's node has restarted.
-  if (n > said.done) return;
+  if (n > said.done && !said.poison.has(n)) return;
   way.send(plainItem(said.poison.has(n) ? 'poison' : 'confirm', to, { n, to: me }));
+};
+
+const ask = ({ way, mailbox }: Life, to: number, item: Item, message: Message, fx: Fx): void => {
+  const { n, leftMs } = item;
+  const resume = { kind: '\0answered', item: { ...item, body: NONE }, to };
+  try {
+    fx.ask(way.here(to), message as never, resume as never, leftMs, `${n}`);
+  } catch (error) {
+    logMisfit(mailbox!, error, 'a question', way.here(to));
+    fx.giveUp(`${n}`); // It may already have reserved room for its answer.
+    way.send(plainItem('no-room', to, { n }));
+  }
 };
 
 /** Forwards a message from the remote actor to its local receiver. */
@@ -80,11 +95,8 @@ const say = (life: Life, own: Own & { kind: '\0say' }, fx: Fx): void => {
   const message = fields as { kind: string };
   message.kind = layout.kind;
   if (item.what === 'deliver') return deliver(life, to, item, message, fx);
-  if (item.what === 'tell') fx.tell(way.here(to), message as never);
-  else {
-    const resume = { kind: '\0answered', item: { ...item, body: NONE }, to };
-    fx.ask(way.here(to), message as never, resume as never, item.leftMs, `${item.n}`);
-  }
+  if (item.what === 'tell') tellOrDrop(life.mailbox!, way.here(to), message);
+  else ask(life, to, item, message, fx);
   way.taken(to, item);
 };
 

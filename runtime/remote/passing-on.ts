@@ -17,7 +17,9 @@ export class PassingOn {
   readonly poison = new Set<number>();
   private readonly waiting = new Queue<Waiting>();
   private open = 0;
+  /** The numbers of the last two deliveries that `next` has returned. */
   private passed = 0;
+  private passedBefore = 0;
 
   add(item: Item, message: Message): void {
     this.last = item.n;
@@ -31,6 +33,13 @@ export class PassingOn {
   /** Called when a forwarded delivery has completed, with any outcome. */
   ended(): void {
     this.open--;
+  }
+
+  /** The delivery that `next` has just returned could not be forwarded. `done` stays, because earlier ones may still be open. */
+  refused(): void {
+    this.poisoned(this.passed);
+    this.passed = this.passedBefore;
+    this.ended();
   }
 
   /** Remembers the outcome in case the delivery is sent again. As between local actors, only the most recent ones are kept. */
@@ -50,6 +59,7 @@ export class PassingOn {
     if (first === undefined || this.open === UNCONFIRMED_MAX) return undefined;
     if (this.open > 0 && first.item.n - this.passed > GAP_MAX) return undefined;
     this.open++;
+    this.passedBefore = this.passed;
     this.passed = first.item.n;
     return this.waiting.shift();
   }

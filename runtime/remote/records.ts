@@ -9,6 +9,7 @@ import type { Address } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
 import type { Trace } from '../trace/context.ts';
+import { tellOrDrop } from './misfits.ts';
 import type { Item } from './wire.ts';
 
 /** The version of the record layout, which both nodes must share. Increment it whenever record.ts or layout.ts changes the layout. */
@@ -94,7 +95,7 @@ const copying = {
  * a malformed record.
  */
 export const tellRecords = (mailbox: Mailbox, to: Address, bytes: Uint8Array): Uint8Array => {
-  const { out, held, routes, fx } = mailbox;
+  const { out, held, routes } = mailbox;
   const { lane, gone, protocol } = routes.to(to);
   if (bytes.length > RECORDS_BYTES_MAX) throw new RangeError(`${bytes.length} bytes of records`);
   const { i32 } = desk;
@@ -108,7 +109,8 @@ export const tellRecords = (mailbox: Mailbox, to: Address, bytes: Uint8Array): U
     copy.at = at;
     const isWritten = lane !== undefined && !gone && mailbox.write(lane, copying, copy, 0);
     // If the mailbox is full or the receiver is gone, an ordinary tell applies the usual handling.
-    if (!isWritten) fx.tell(to, protocol.receive(desk as Lane, at + HEADER_WORDS, i32[at + 1]!));
+    if (!isWritten)
+      tellOrDrop(mailbox, to, protocol.receive(desk as Lane, at + HEADER_WORDS, i32[at + 1]!));
     at += words;
     if (held.length > 0) return bytes.subarray(at * 4);
   }

@@ -10,6 +10,7 @@ import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Received } from '../mailbox/message.ts';
 import { SmallMap } from '../mailbox/small-map.ts';
 import { forward, imported, passOn } from './inbound.ts';
+import { logMisfit } from './misfits.ts';
 import type { Arrived, Fx, Life, Own, Way } from './way.ts';
 import {
   BODY_BYTES_MAX,
@@ -110,7 +111,12 @@ const reply = (life: Life, own: Own & Arrived, fx: Fx): void => {
     if (fields === undefined) return;
   }
   questions.delete(n);
-  fx.reply(question.replyTo, fields);
+  try {
+    fx.reply(question.replyTo, fields);
+  } catch (error) {
+    logMisfit(mailbox!, error, 'an answer');
+    mailbox!.fx.decline(question.replyTo, 'mailbox-full');
+  }
 };
 
 /** Handles the peer's answers, confirmations, cancellations and termination notices. */

@@ -31,6 +31,7 @@ export type Line = {
 };
 
 export type Limits = {
+  readonly words?: number;
   readonly slabs?: number;
   readonly reserve?: number;
   readonly offHeapMb?: number;
@@ -83,7 +84,7 @@ export const startNode = async (
   lines: readonly Line[],
   network: typeof openNetwork,
   crashed: (text: string) => void,
-  { slabs = 64, reserve = 0, offHeapMb }: Limits = {},
+  { words = 1 << 13, slabs = 64, reserve = 0, offHeapMb }: Limits = {},
 ) => {
   const places = [...placesOf(me, nodes, lines)];
   const memory = memoryFor(places.length + GUESTS, slabs, reserve);
@@ -113,7 +114,7 @@ export const startNode = async (
         spinUs: 0,
         nice: 0,
       },
-      ...{ places, laneWords: 1 << 13, nodes, offHeapMb, node: undefined as never },
+      ...{ places, laneWords: words, nodes, offHeapMb, node: undefined as never },
       residents: places.map(({ index, actor, name }) => ({
         ...{ index, module: actor === 'program' ? PROGRAM : module(name)!.module },
         ...{ config: module(name)?.config ?? {}, rawConfig: false, dataDir: '' },
@@ -136,7 +137,7 @@ export const startNode = async (
   };
   const sendings = await thread.load();
   const specs = places.map(() => ({ mailbox: MAILBOX }) as unknown as ActorSpec);
-  const { links, services } = layLanes(places, specs, sendings, { words: 1 << 13 });
+  const { links, services } = layLanes(places, specs, sendings, { words });
   thread.connect(links, services);
   for (const actor of own) {
     register.open(actor);

@@ -34,7 +34,7 @@ export const outcome = (name: Name, script: (fx: Fx, resume: object) => void): P
 export const ask = (from: Name, whom: Name, size = 0): Promise<string> =>
   outcome(from, (fx, resume) => fx.ask(to(whom), { kind: 'fetch', size }, resume, NEVER_MS));
 
-export const openPair = async (limits?: Limits) => {
+export const openPair = async (ofHome?: Limits, ofAway = ofHome) => {
   const network = fakeNetwork(random(1));
   // A connected node that is short of credit keeps setting a timer, which would spin under the fake timers of later files.
   onTestFinished(() => network.cut('home', 'away').then(() => network.cut('away', 'home')));
@@ -66,6 +66,7 @@ export const openPair = async (limits?: Limits) => {
   const begin = async (me: string): Promise<void> => {
     const nodes = { me, all, keyFile, unreachableMs: NEVER_MS };
     const crashed = (text: string): void => void errors.push(text);
+    const limits = me === 'home' ? ofHome : ofAway;
     running.set(me, await startNode(me, nodes, lines, network.open(me), crashed, limits));
   };
   const meet = (): Promise<unknown> =>

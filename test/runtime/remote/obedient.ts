@@ -1,5 +1,5 @@
 /** An actor for nodes in the test's own process, whose steps the test supplies. */
-import { address, at, blob, defineActor, delivery, question, u32 } from '#runtime/actor.ts';
+import { address, at, blob, defineActor, delivery, question, str, u32 } from '#runtime/actor.ts';
 
 const bulk = { head: blob, tail: blob };
 const self = address('peer', {
@@ -8,6 +8,7 @@ const self = address('peer', {
   job: delivery(bulk),
   weigh: question(bulk, {}),
   fetch: question({ size: u32 }, bulk),
+  word: { text: str },
 });
 export const to = (path: string) => at(self, `.${path}`);
 
