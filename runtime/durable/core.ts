@@ -21,7 +21,7 @@ export type Commands = {
   keep: Received & { readonly delivery: Delivered };
   /** Deletes the letter with this sequence number, which has been handled or never will be. */
   ended: number;
-  /** Leaves the letter on disk until the next start, and frees its in-flight slot for letters to other pool members. */
+  /** Leaves the letter on disk until the next start, and frees its in-flight slot for other letters. */
   left: number;
   /** Continues a paused search in the next turn of the event loop. */
   resume: null;
@@ -49,10 +49,19 @@ export const coreOf = (
         return (fx as unknown as Refusing).refuse(message.delivery);
       case '\0due': {
         const { seq } = message;
-        return fx.deliver(memberFor?.(message.message) ?? to, message.message as never, seq, {
-          kind: '\0ended',
-          seq,
-        } as never);
+        const receiver = memberFor?.(message.message) ?? to;
+        try {
+          return fx.deliver(receiver, message.message as never, seq, {
+            kind: '\0ended',
+            seq,
+          } as never);
+        } catch (error) {
+          if (!(error instanceof RangeError)) throw error;
+          // Another node or an earlier run had more room. It has acknowledged the letter, which therefore must not be discarded.
+          const text = 'a message stays in the mailbox until a start with larger lanes or slabs';
+          fx.log('error', `${text}: ${error.message}`);
+          return fx.io('left', seq);
+        }
       }
       case '\0paused':
         return fx.io('resume', null);

@@ -118,9 +118,9 @@ test('a mailbox that is full of the letters of another release says what helps',
   expect(said.at(-1)).toContain('cannot read 5000 of them: start a compatible release');
 });
 
-const startShop = async (dataDir: string) => {
+const startShop = async (dataDir: string, more = {}) => {
   const children = [scriptedLine('shop', { durable: true })];
-  const system = await startSystem({ dataDir, spares: 0, children }, () => {});
+  const system = await startSystem({ dataDir, spares: 0, children, ...more }, () => {});
   onTestFinished(async () => void (await system.stop()));
   return { system, post: () => system.deliver(to('shop'), { kind: 'job', key: '', n: 0 }) };
 };
@@ -149,4 +149,21 @@ test('what a mailbox acknowledges after a restart without its files is handled',
     rmSync(path.join(folder.path, 'mailboxes'), { recursive: true });
     await system.inside.restart('mailboxes.shop');
   }
+});
+
+test('a letter that is too large for the lanes is kept for a start with larger ones', async () => {
+  const { letters, dataDir } = opened();
+  const job = { kind: 'job', key: 'x'.repeat(20_000), n: 0 };
+  letters.keep([sealed(to('shop').declaration, job, { sender: 'till', n: 1, trace: '' })]);
+  letters.close();
+  const root = path.dirname(dataDir);
+  cpSync(dataDir, path.join(root, 'mailboxes', 'shop'), { recursive: true });
+  const { system, post } = await startShop(root, { lanes: { words: 8192 } });
+  for (const count of [1, 2]) {
+    expect(await post()).toMatchObject({ ok: true });
+    expect(await counted(system, 'shop', 'job', count)).toBe(count);
+    if (count === 1) await system.inside.restart('mailboxes.shop');
+  }
+  await system.stop();
+  expect(await counted((await startShop(root)).system, 'shop', 'job', 1)).toBe(1);
 });
