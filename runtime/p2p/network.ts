@@ -4,8 +4,8 @@
  * authenticated, so an address alone lets nobody in.
  *
  * Bounds: `queueFramesMax` and `queueBytesMax` per peer; at the bound the oldest frame is dropped and
- * counted (its protocol repeats what matters). A frame is at most `frameBytesMax`. Delivery is at
- * most once, in order while a stream lives.
+ * counted (its protocol repeats what matters). A frame is at most `frameBytesMax`. Frames keep their order
+ * while a stream lives. When it fails, those under way may be lost, and the last one may arrive twice.
  *
  * A receiver without room pauses the stream, and its sender waits: yamux grants a paused stream no new window. What is
  * under way then is at most the window, for which all buffers have room. A sender has one frame in its stream and the
@@ -84,6 +84,7 @@ const OF_PEER_MAX = 4;
 /** Waits for `ms`, or until `signal` aborts. `hold` receives a function that also ends the wait early. */
 const pause = (ms: number, signal: AbortSignal, hold?: (wake: () => void) => void): Promise<void> =>
   new Promise((resolve) => {
+    if (signal.aborted) return resolve();
     const timer = setTimeout(done, ms);
     function done(): void {
       clearTimeout(timer);
@@ -188,6 +189,11 @@ const pump = async (
     void lp.write(isTraced ? withContext(frame) : frame.bytes).catch(() => link.wake());
   try {
     if (settings.greeting !== undefined) write({ bytes: settings.greeting, traceparent: '' });
+    if (link.sending !== undefined && (await until(isFree))) {
+      // There is no third attempt, because a frame that the peer refuses would end every stream.
+      write(link.sending);
+      link.sending = undefined;
+    }
     while ((await until(isFree)) && (await until(hasFrame))) {
       write(link.sending as Frame);
       if (await until(isFree)) link.sending = undefined;

@@ -376,3 +376,14 @@ test('a connection that carries nothing is given up, although the peer speaks ag
   await until(() => heardByA.includes('b:1:2'));
   await until(() => heardByB.includes('a:1:2'));
 });
+
+test('a frame that is too large for its peer does not hold up later ones for ever', async () => {
+  const [a, b] = [await identity('a'), await identity('b')];
+  const [events, frames]: [string[], string[]] = [[], []];
+  const sender = await open(a, [b.peer], []);
+  await open(b, [a.peer], events, frames);
+  sender.send('b', new Uint8Array(2 << 20));
+  sender.send('b', Uint8Array.of(7));
+  await until(() => frames.length > 0 || events.filter((one) => one === 'bad-frame').length > 2);
+  expect(frames).toEqual(['a:1:7']);
+});
