@@ -15,7 +15,7 @@ export const STRANGERS_OF_ADDRESS_MAX = 16;
 
 export class Strangers {
   private readonly byAddress = new Map<string, number>();
-  private count = 0;
+  private readonly sockets = new Set<Socket>();
   private isTold = false;
   /** Called for the first rejected connection, and not again until the count has dropped to zero. */
   private readonly refused: (address: string) => void;
@@ -28,29 +28,31 @@ export class Strangers {
   admit(socket: Socket): (() => void) | undefined {
     const { remoteAddress: address = '' } = socket;
     const known = this.byAddress.get(address) ?? 0;
-    if (this.count >= STRANGERS_MAX || known >= STRANGERS_OF_ADDRESS_MAX) {
+    if (this.sockets.size >= STRANGERS_MAX || known >= STRANGERS_OF_ADDRESS_MAX) {
       socket.on('error', () => {}); // errors do not matter, because the socket is being closed
       socket.resetAndDestroy();
       if (!this.isTold) this.refused(address);
       this.isTold = true;
       return undefined;
     }
+    this.sockets.add(socket);
     this.change(address, 1);
-    let isHere = true;
     const leave = (): void => {
-      if (isHere) this.change(address, -1);
-      isHere = false;
+      if (this.sockets.delete(socket)) this.change(address, -1);
     };
     socket.once('close', leave);
     return leave;
   }
 
+  close(): void {
+    for (const socket of this.sockets) socket.destroy();
+  }
+
   private change(address: string, by: 1 | -1): void {
-    this.count += by;
     const count = (this.byAddress.get(address) ?? 0) + by;
     if (count > 0) this.byAddress.set(address, count);
     else this.byAddress.delete(address);
-    if (this.count === 0) this.isTold = false;
+    if (this.sockets.size === 0) this.isTold = false;
   }
 }
 
@@ -109,6 +111,13 @@ export const withTls = (
           socket.resume();
         });
       });
+      // libp2p closes only the sockets that it was given. It waits for the others, and throws if it gets one of them afterwards.
+      const close = listener.close.bind(listener);
+      listener.close = (...given) => {
+        const closed = close(...given);
+        strangers.close();
+        return closed;
+      };
       return listener;
     },
   });

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { EventEmitter } from 'node:events';
-import { connect, type Socket } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { EventEmitter, once } from 'node:events';
+import { connect, createServer, type Socket } from 'node:net';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { keyPairFromSeed } from '#native/crypto.ts';
+import { pause } from '#native/pause.ts';
 import { type NetworkSettings, openNetwork } from '#runtime/p2p/network.ts';
 import { STRANGERS_MAX, STRANGERS_OF_ADDRESS_MAX, Strangers } from '#runtime/p2p/one-port.ts';
 import { until } from '#test/kit/actors/system.ts';
@@ -88,4 +89,32 @@ test.each([
   // The peer is authenticated, so it takes none of the room of its address.
   const beside = await monitors('127.0.0.1', port);
   expect(beside.filter(({ closed }) => closed)).toHaveLength(1);
+});
+
+test.for([
+  ['has sent nothing', ''],
+  ['has begun a TLS handshake', '\x16'],
+] as const)('closing does not wait for a client that %s', async ([, sent]) => {
+  const port = await freePort();
+  const onTls = (socket: Socket): void => void socket.resume();
+  const network = await open(randomBytes(32), port, randomBytes(32), await freePort(), { onTls });
+  const client = connect(port, '127.0.0.1').on('error', () => {});
+  onTestFinished(() => void client.destroy());
+  client.resume().write(sent);
+  await once(client, 'connect');
+  await pause(100);
+  expect(await Promise.race([network.close(), pause(5000).then(() => 'waits')])).toBeUndefined();
+});
+
+test('closing during a dial does not wait for the pause before the next one', async () => {
+  const at = await freePort();
+  const mute = createServer((socket) => socket.on('error', () => {}).resume());
+  onTestFinished(() => void mute.close());
+  const dialled = once(mute.listen(at, '127.0.0.1'), 'connection');
+  const network = await open(randomBytes(32), await freePort(), randomBytes(32), at);
+  await dialled;
+  const late = pause(5000).then(() => 'waits');
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  onTestFinished(() => void vi.runOnlyPendingTimers().useRealTimers());
+  expect(await Promise.race([network.close(), late])).toBeUndefined();
 });
