@@ -308,8 +308,11 @@ export const openEmbedded = (settings: EmbeddedSettings): Driver => {
       fetch(book, topic, group, positions, recordsMax),
     recordAt: async (topic, place) => recordAt(book, topic, place),
     commit: async (topic, group, positions) => {
-      if (!book.next.has(topic)) return;
+      const ends = book.next.get(topic);
+      if (ends === undefined) return;
       book.present.add(group);
+      // A mark past the end was meant for another log. Marks never go back, so it would count future records as finished.
+      if (positions.some((mark, part) => mark > (ends[part] ?? 0))) return;
       const known = book.marks.get(`${topic} ${group}`)?.positions ?? [];
       const newest = positions.map((mark, part) => Math.max(mark, known[part] ?? 0));
       book.marks.set(`${topic} ${group}`, { topic, group, positions: newest });

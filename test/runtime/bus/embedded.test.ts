@@ -195,3 +195,12 @@ test('a partition that was added keeps its records for a group that has not read
   expect(await bus.publish([large])).toMatchObject([{ outcome: 'ok' }]);
   await bus.close();
 });
+
+test('a late commit for a log that has been replaced skips and deletes nothing of the new one', async () => {
+  const bus = open('replaced', 50_000, []);
+  await bus.commit('a', 'g', [900, 900, 900]);
+  await bus.publish([large, large]);
+  expect.soft(await bus.fetch('a', 'g', [], 10)).toMatchObject({ records: { length: 2 } });
+  expect(await bus.publish([large])).toEqual([{ outcome: 'unavailable' }]);
+  await bus.close();
+});
