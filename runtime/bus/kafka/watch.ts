@@ -114,7 +114,6 @@ const loop = async (post: Post, nodeId: number): Promise<void> => {
       await backOff(post, failures++);
     }
   }
-  post.loops.delete(nodeId);
 };
 
 /**
@@ -160,7 +159,10 @@ const keep = async (post: Post): Promise<void> => {
     if (failures > 0) await backOff(post, failures - 1);
     const nodes = [...ends.keys()].flatMap((topic) => link.known(topic) ?? []);
     for (const nodeId of new Set(nodes)) {
-      if (nodeId !== NO_LEADER && !loops.has(nodeId)) loops.set(nodeId, loop(post, nodeId));
+      if (nodeId === NO_LEADER || loops.has(nodeId)) continue;
+      // A loop with nothing to watch ends before it is listed, so it cannot remove itself.
+      const running = loop(post, nodeId).finally(() => loops.delete(nodeId));
+      loops.set(nodeId, running);
     }
     await pause(IDLE_MS, post.closing);
   }

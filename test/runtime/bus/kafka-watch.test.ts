@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Broker } from 'kafkajs/src/broker/index.js';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Link } from '#runtime/bus/kafka/link.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
 import { openWatch } from '#runtime/bus/kafka/watch.ts';
@@ -54,7 +54,7 @@ const watching = (leaders: number[]) => {
   const watch = openWatch(link as Link, settings as KafkaSettings, health);
   onTestFinished(watch.close);
   watch.add('t');
-  return { ends, down, seen };
+  return { ends, down, seen, broker };
 };
 
 test('consumers are woken for the records of the other brokers while one cannot be reached', async () => {
@@ -74,6 +74,19 @@ test('consumers are woken for the records of a partition that was added to the t
   const { ends, seen } = watching(leaders);
   await until(() => seen.ends.length === 1);
   leaders.push(1);
+  ends.push(0);
+  await until(() => seen.ends.length === 2);
+  ends[1] = 1;
+  await until(() => seen.ends[1] === 1);
+});
+
+test('consumers are woken for an added partition whose broker did not know it at first', async () => {
+  const leaders = [1];
+  const { ends, seen, broker } = watching(leaders);
+  await until(() => seen.ends.length === 1);
+  const early = Object.assign(new Error('not yet'), { type: 'NOT_LEADER_FOR_PARTITION' });
+  vi.spyOn(broker, 'listOffsets').mockRejectedValueOnce(early);
+  leaders.push(2);
   ends.push(0);
   await until(() => seen.ends.length === 2);
   ends[1] = 1;
