@@ -102,6 +102,10 @@ export const nextBatch = (
 export const takeBack = (lane: Lane, batch: Batch): void => {
   lane.flight = undefined;
   lane.sequence = batch.sequence;
+  // A retry would otherwise wait for the outcome of a record that is no longer being sent.
+  for (const { settle, message } of batch.entries) {
+    if (settle === undefined) doubtedOf(lane, message);
+  }
   lane.queue = [...batch.entries.filter((one) => one.settle !== undefined), ...lane.queue];
 };
 

@@ -1,4 +1,5 @@
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { pause } from '#native/pause.ts';
 import { partitionOf } from '#runtime/bus/driver.ts';
 import { UNKNOWN_TOPIC } from '#runtime/bus/kafka/faults.ts';
 import type { Link } from '#runtime/bus/kafka/link.ts';
@@ -33,6 +34,7 @@ const refusedOnce = (type: string, leaders = () => [1]) => {
   return {
     produce,
     said,
+    link,
     ...openProducer(link as unknown as Link, settings as KafkaSettings, health),
   };
 };
@@ -91,4 +93,19 @@ await producer.close();
 console.log((await outcomes)[0].outcome);`;
   const { code, stdout } = await launch(NODE, ['--input-type=module', '-e', program]).done;
   expect([code, stdout]).toEqual([0, 'unavailable\n']);
+});
+
+test('a record that timed out before its broker was reached is sent at its next attempt', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { publish, link } = refusedOnce('NOT_LEADER_FOR_PARTITION');
+  const connecting = Promise.withResolvers<never>();
+  vi.spyOn(link, 'node').mockReturnValueOnce(connecting.promise);
+  const first = publish([record]);
+  await vi.runAllTimersAsync();
+  expect(await first).toEqual([{ outcome: 'unavailable' }]);
+  vi.useRealTimers();
+  connecting.reject(new Error('the broker does not answer'));
+  await pause(0);
+  expect(await publish([record])).toMatchObject([{ outcome: 'ok' }]);
 });
