@@ -142,6 +142,9 @@ const fetched = (state: State, poll: Poll, outcome: FetchOutcome, fx: Fx, atMs: 
   }
   const isEmpty = outcome.outcome === 'ok' && outcome.records.length === 0;
   if (!isEmpty || atMs >= poll.dueMs) return answer(state, poll, outcome, fx);
+  // Records may already wait behind skipped ones, such as those of an aborted transaction. No append would announce them.
+  const hasSkipped = poll.positions.some((from, part) => (outcome.positions[part] ?? from) > from);
+  if (hasSkipped) return read(state, { ...poll, positions: outcome.positions }, fx);
   const raced = (state.appends.get(poll.topic) ?? 0) !== state.seen.get(poll.id);
   if (raced) return read(state, poll, fx);
   if (state.parked.size >= state.openMax) {

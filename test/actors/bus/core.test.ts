@@ -69,6 +69,17 @@ test('an append between the read and the parking is not missed', () => {
   expect(fx.take()).toMatchObject([{ effect: 'io', command: 'fetch' }]);
 });
 
+test('a fetch that has only skipped records, as those of an aborted transaction, reads on behind them', () => {
+  const { state, fx } = start();
+  core.step(state, fetch(1000), fx, 0);
+  const outcome = { outcome: 'ok', records: [], positions: [500] } as const;
+  core.step(state, { kind: 'fetched', poll: pollOf(fx.take()), outcome }, fx, 1);
+  const effects = fx.take();
+  expect(effects).toMatchObject([{ command: 'fetch', argument: { positions: [500] } }]);
+  core.step(state, { kind: 'fetched', poll: pollOf(effects), outcome }, fx, 2);
+  expect(fx.take()).toMatchObject([{ effect: 'after' }]);
+});
+
 test('a consumer that begins at its mark learns where that is, though nothing comes', () => {
   const { state, fx } = start();
   core.step(state, { ...fetch(1000), positions: [] } as Self, fx, 0);
