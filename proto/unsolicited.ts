@@ -61,7 +61,7 @@ const PROBE_PAYLOAD_BYTES_MAX = 28;
 const TOP_PORT_SHARE_MAX = 0.05;
 
 /** `nmap -D RND:10` sends each probe from eleven addresses. */
-export const DECOYS_MAX = 16;
+const DECOYS_MAX = 16;
 const DECOY_PORTS_MIN = 4;
 /** Each decoy probes each port, and retries once if there is no response. The counts of ports and peers are estimates. */
 const DECOY_ROUNDS = { min: 0.7, max: 2.5 } as const;

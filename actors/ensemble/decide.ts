@@ -1,12 +1,11 @@
 /** Decides one batch: each window and flow is voted on, and those with enough confidence are added to their incidents. */
 import type { Crypto } from '#proto/crypto.ts';
-import { F, FLOW, flowFirstMs, vectorAt, WINDOW, windowSide } from '#proto/flow-batch.ts';
+import { F, FLOW, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
 import { isDenial, scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
 import { type AttackVector, countedSubject, plainVector, vectorsIn } from './attack-vectors.ts';
 import { clockMsOf, type Pending, type Verdict } from './batches.ts';
 import { isSoleScanner } from './beside-flood.ts';
-import { joinsCarpet, noteCarpet } from './carpet-senders.ts';
 import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
 import { FAMILIES, type Family } from './families.ts';
@@ -308,7 +307,6 @@ const decideSubject = (
       rememberAll(recall, keys, subject, suspect, row, heard);
     const decided = voteOf(deciding, nameOf(family, heard, subject), subject, opinions);
     if (decided === undefined || !decided.publish) continue;
-    if (joinsCarpet(deciding.incidents.carpets, batch, row, decided.threat, subject)) continue;
     const ruled = ruledOn(batch, row, decided.threat);
     const severity = severityOf(config, decided.threat, ruled?.severity);
     const vectors = isDenial(decided.threat) ? vectorsOf(batch, row, subject, ruled) : [];
@@ -356,10 +354,8 @@ export const decide = (deciding: Deciding, batch: Pending): Telling[] => {
   const timesMs = new Float64Array(flows + windows);
   const accusations = accusationsIn(verdicts, flows + windows);
   const order: number[] = [];
-  const isNetwork = (row: number): boolean =>
-    row >= flows && windowSide(aggregates, row - flows) === 'network';
   for (let row = 0; row < flows + windows; row += 1) {
-    if (accusations[row] === 0 && !isNetwork(row)) continue;
+    if (accusations[row] === 0) continue;
     timesMs[row] =
       row < flows
         ? flowFirstMs(columns, row)
@@ -370,10 +366,8 @@ export const decide = (deciding: Deciding, batch: Pending): Telling[] => {
   const tellings: Telling[] = [];
   // Most batches accuse nobody, and need no pass over their flows.
   const clockMs = order.length === 0 ? undefined : clockMsOf(batch, deciding.config.capture.source);
-  for (const row of order) {
-    if (isNetwork(row)) noteCarpet(deciding.incidents.carpets, aggregates, row - flows);
+  for (const row of order)
     decideSubject(deciding, batch, row, accusations[row]!, clockMs, tellings);
-  }
   readReasons(deciding.recall);
   return tellings;
 };

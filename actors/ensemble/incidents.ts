@@ -4,7 +4,6 @@ import { admit, type CrowdedLru, newCrowdedLru } from '#proto/crowded-lru.ts';
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
-import type { Carpets } from './carpet-senders.ts';
 import type { EnsembleConfig } from './config.ts';
 import { accusersOf, add, type Incident, newIncident, type Sighting } from './incident.ts';
 import { soleName } from './names.ts';
@@ -27,7 +26,6 @@ export type Incidents = {
   /** The targets of scans and password guessing that did not fit in their incident, by `furtherKey`. */
   readonly further: Lru<string, true>;
   readonly limits: RateLimits;
-  readonly carpets: Carpets;
   begun: number;
   /** Incidents that were evicted while they went on, and that no metric has counted yet. */
   displaced: number;
@@ -40,7 +38,6 @@ export const newIncidents = (): Incidents => ({
   lone: newCrowdedLru(),
   further: newLru(),
   limits: newCrowdedLru(),
-  carpets: newLru(),
   begun: 0,
   displaced: 0,
   newest: { about: undefined, threat: undefined, keys: undefined },
