@@ -22,7 +22,7 @@ export type ArpRates = {
   level: number;
   /** For each /16, the second until which it is known. */
   readonly knownUntil: Uint32Array;
-  /** A leaky bucket of the messages from unknown networks. */
+  /** A leaky bucket of the requests from unknown networks. */
   strangers: number;
 };
 
@@ -36,14 +36,13 @@ export const newArpRates = (): ArpRates => ({
 });
 
 /** Counts the sender's network, and returns whether it is one new network too many. */
-const isForged = (rates: ArpRates, sender: number, other: number): boolean => {
+const isForged = (rates: ArpRates, sender: number): boolean => {
   const { knownUntil, second } = rates;
   if (knownUntil[sender >>> 16]! <= second) {
     if (rates.strangers >= NEW_NETWORKS.burstMax) return true;
     rates.strangers += 1;
   }
-  // With proxy ARP, a router answers in the name of any address that is asked for.
-  knownUntil[sender >>> 16] = knownUntil[other >>> 16] = second + NEW_NETWORKS.knownS;
+  knownUntil[sender >>> 16] = second + NEW_NETWORKS.knownS;
   return false;
 };
 
@@ -53,6 +52,7 @@ export const isOfStorm = (
   sender: number,
   other: number,
   timeUs: number,
+  isAsked: boolean,
 ): boolean => {
   const second = Math.floor(timeUs / 1e6);
   // Packets from several interfaces arrive slightly out of order, and time can jump back in merged captures.
@@ -70,5 +70,6 @@ export const isOfStorm = (
   rates.repeats[place] = repeats;
   if (repeats > REPEATS_MAX || rates.level >= BURST_MAX) return true;
   rates.level += 1;
-  return isForged(rates, sender, other);
+  // With proxy ARP, a router answers in the name of any address, and the sensor may not see the request.
+  return isAsked && isForged(rates, sender);
 };

@@ -130,7 +130,7 @@ export const readNeighbour = (
     // Only private addresses count, because anyone on the Internet can cause requests for public ones.
     if (isPrivateAt(out, base + P.destination) && isPrivateAt(out, base + P.source)) return true;
   }
-  if (!isOfStorm(rates, sender, other, timeUs)) return false;
+  if (!isOfStorm(rates, sender, other, timeUs, operation === ASKS)) return false;
   putPacket(out, base, sender, BROADCAST);
   return true;
 };

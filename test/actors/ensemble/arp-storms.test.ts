@@ -102,3 +102,16 @@ test('who asks for every address of a large network scans it, however fast', asy
   };
   expect(await threatsOf(make)).toEqual(['port_scan']);
 });
+
+test('the answers of proxy ARP are no storm at a mirror port that does not show the requests', async () => {
+  const make = ({ packets, beganUs, outside }: Scene): void => {
+    for (let k = 0; k < 1_500; k += 1)
+      packets.push({
+        timeUs: beganUs + k * 2_000,
+        from: outside(),
+        to: host(1),
+        protocol: ARP.answer,
+      });
+  };
+  expect(await threatsOf(make)).toEqual([]);
+});
