@@ -127,8 +127,13 @@ const reader = (
   const finished = store.statement<[number], { readonly id: string; readonly state: string }>(
     'SELECT id, state FROM anomalies WHERE ended = 1 ORDER BY at_ms DESC LIMIT ?',
   );
+  // Heights above the newest agreed one may be made up, so they get at most half of the room.
   const heights = store.statement<[number], Body>(
-    'SELECT body FROM heights ORDER BY height DESC LIMIT ?',
+    `WITH agreed AS (SELECT height FROM heights WHERE iif(json_valid(body), body ->> 'policies', -1) >= 0
+                     ORDER BY height DESC LIMIT 1),
+          ahead AS (SELECT height FROM heights WHERE height >= ifnull((SELECT height FROM agreed), 0)
+                    ORDER BY height LIMIT ${HEIGHTS_MAX / 2})
+     SELECT body FROM heights WHERE height <= (SELECT max(height) FROM ahead) ORDER BY height DESC LIMIT ?`,
   );
   const policies = store.statement<[number], Body>(
     `SELECT body FROM policies WHERE acked IN ('', 'applied', 'failed') AND ${POLICY_HEIGHT} >= ?`,

@@ -76,6 +76,8 @@ export type Ledger = {
 /** The limit on reports and acknowledgements whose subject is not known yet or already forgotten. Older ones are only in the store. */
 export const EARLY_MAX = 10_000;
 export const HEIGHTS_MAX = 4096;
+/** An eviction reads all heights, so it makes room for several. */
+const EVICTED_AT_ONCE = 64;
 export const FINISHED_MAX = 100_000;
 
 const noChanges = (): Changes => ({
@@ -170,6 +172,20 @@ export const say = (
   return moved;
 };
 
+/**
+ * Drops the oldest heights of the largest group. Agreed heights are one group, and the others are grouped by who has reported them,
+ * so validators that make up heights evict their own.
+ */
+const evictHeights = ({ heights }: Ledger): void => {
+  const groups = Map.groupBy(heights.values(), ({ policies, words }) =>
+    policies >= 0 ? '' : words.reduce((all, { validator }) => all + validator, ''),
+  );
+  const largest = [...groups.values()].reduce((one, other) =>
+    other.length > one.length ? other : one,
+  );
+  for (const { height } of largest.slice(0, EVICTED_AT_ONCE)) heights.delete(height);
+};
+
 /** One validator's CommitEvent; returns true when it makes f+1 agree on the height for the first time. */
 export const sayHeight = (
   ledger: Ledger,
@@ -181,8 +197,8 @@ export const sayHeight = (
   if (!ledger.heights.has(height)) {
     // The policies of a settled block are forgotten with it, so late reports would make it wait for them for ever.
     if (height <= ledger.settledHeight) return false;
+    if (ledger.heights.size >= HEIGHTS_MAX) evictHeights(ledger);
     ledger.heights.set(height, entry);
-    bounded(ledger.heights, HEIGHTS_MAX);
   }
   if (entry.words.some((known) => known.validator === word.validator)) return false;
   entry.words.push({ validator: word.validator, said: word.said });
