@@ -11,7 +11,12 @@ import type { LifecycleState } from './protocol.ts';
 /** The validators' reports on one height. They count once f+1 of them agree. */
 export type HeightWords = {
   readonly height: number;
-  readonly words: { readonly validator: string; readonly said: string }[];
+  /** Earlier releases stored no `policies` with a report. */
+  readonly words: {
+    readonly validator: string;
+    readonly said: string;
+    readonly policies?: number;
+  }[];
   /** Policies that the block brought into force, once f+1 agree; -1 before. */
   policies: number;
 };
@@ -201,9 +206,11 @@ export const sayHeight = (
     ledger.heights.set(height, entry);
   }
   if (entry.words.some((known) => known.validator === word.validator)) return false;
-  entry.words.push({ validator: word.validator, said: word.said });
+  entry.words.push(word);
   ledger.changes.heights.set(height, entry);
-  const same = entry.words.filter((known) => known.said === word.said).length;
+  const same = entry.words.filter(
+    ({ said, policies = word.policies }) => said === word.said && policies === word.policies,
+  ).length;
   if (entry.policies >= 0 || same < believersNeeded(validators)) return false;
   entry.policies = word.policies;
   return true;

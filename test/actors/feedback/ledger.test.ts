@@ -119,3 +119,16 @@ test('a height that one validator has made up makes no run wait for an acknowled
   for (const validator of ['a', 'b']) sayHeight(ledger, 1, { ...word, validator }, 4);
   expect(unseenPolicies(ledger)).toBe(0);
 });
+
+test.each([0, 1_000])('one validator cannot decide that a block has %i policies', (lie) => {
+  const ledger = newLedger();
+  for (const [validator, policies] of Object.entries({ a: 2, faulty: lie, b: 2 }))
+    sayHeight(ledger, 1, { validator, said: 'block', policies }, 4);
+  expect(ledger.heights.get(1)?.policies).toBe(2);
+});
+
+test('a report that was stored without its number of policies still counts', () => {
+  const ledger = newLedger();
+  ledger.heights.set(1, { height: 1, words: [{ validator: 'a', said: 'block' }], policies: -1 });
+  expect(sayHeight(ledger, 1, { validator: 'b', said: 'block', policies: 2 }, 4)).toBe(true);
+});
