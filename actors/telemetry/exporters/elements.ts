@@ -61,6 +61,8 @@ export const N = {
   backIcmp: 40,
   /** How the exporter chose the source of a record with both directions (biflows.ts). */
   direction: 41,
+  /** One packet in this many is sampled. Unlike `samplingInterval`, it includes the skipped packets. */
+  samplingRate: 42,
 } as const;
 const NUMBERS = Object.keys(N).length;
 
@@ -219,9 +221,9 @@ const ELEMENTS: ReadonlyMap<number, Element> = new Map([
   [27, address6(N.source6)],
   [28, address6(N.destination6)],
   [32, alternative(N.icmp)],
-  [34, number(N.samplingInterval)],
-  [48, number(N.sampler)],
-  [50, number(N.samplingInterval)],
+  [34, alternative(N.samplingRate)],
+  [48, alternative(N.sampler)],
+  [50, alternative(N.samplingRate)],
   [85, number(N.totalBytes)],
   [86, number(N.totalPackets)],
   [139, alternative(N.icmp)],
@@ -254,7 +256,7 @@ const ELEMENTS: ReadonlyMap<number, Element> = new Map([
   [239, number(N.direction)],
   [298, number(N.packets)],
   [299, number(N.backPackets)],
-  [302, number(N.sampler)],
+  [302, alternative(N.sampler)],
   [305, number(N.samplingInterval)],
   [306, number(N.samplingSpace)],
   [309, number(N.samplingSize)],

@@ -11,6 +11,7 @@ export const samplingIn = (numbers: Float64Array): number | undefined => {
     ifPossible(numbers[N.samplingPopulation]! / numbers[N.samplingSize]!) ??
     ifPossible(1 / numbers[N.samplingProbability]!) ??
     ifPossible((interval + numbers[N.samplingSpace]!) / interval) ??
+    ifPossible(numbers[N.samplingRate]!) ??
     ifPossible(interval)
   );
 };

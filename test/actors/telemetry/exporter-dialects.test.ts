@@ -230,3 +230,26 @@ test('the rate of a new sampler is learned after the exporter has announced many
   }
   expect(flows.slice(1).map(({ sampling }) => sampling)).toEqual(Array(100).fill(100));
 });
+
+const [ONE, SPACE]: readonly [Cell, Cell] = [
+  [305, 4, 1],
+  [306, 4, 99],
+];
+const RATE: Cell = [34, 4, 100];
+
+test.each<[string, readonly Cell[]]>([
+  ['an unused random interval', [RATE, [50, 4, 0]]],
+  ['an unused interval and space', [RATE, [305, 4, 0], [306, 4, 0]]],
+  ['an unused older field', [ONE, SPACE, [34, 4, 0]]],
+  ['the same rate in an older field', [ONE, SPACE, RATE]],
+])('a sampling rate holds beside %s, in either order', (_, cells) => {
+  for (const ordered of [cells, cells.toReversed()]) {
+    expect(readOf(ipfix([...FLOW, ...ordered])).flows).toMatchObject([{ sampling: 100 }]);
+  }
+});
+
+test('an unused samplerId does not erase the selectorId', () => {
+  const { read, flows } = readOf(optionOf([RATE], 0));
+  read(ipfix([...FLOW, SAMPLER, [48, 1, 0]]));
+  expect(flows).toMatchObject([{ sampling: 100 }]);
+});
