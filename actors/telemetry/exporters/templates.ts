@@ -44,7 +44,6 @@ const remember = (templates: Templates, id: number, template: Template): void =>
 
 /** Parses the fields at `at`. Returns undefined if they are cut off or cannot describe a record. */
 const fieldsAt = (view: DataView, at: number, end: number, count: number, isIpfix: boolean) => {
-  if (count > FIELDS_MAX) return undefined;
   const fields: Field[] = [];
   const ids: number[] = [];
   let next = at;
@@ -107,7 +106,7 @@ const headAt = (view: DataView, at: number, isOptions: boolean, isIpfix: boolean
 
 /**
  * Stores the templates of a set. Returns false if the set is malformed, in which case the
- * templates before the error are kept.
+ * templates before the error are kept. It also returns false if it skips a template with too many fields.
  */
 export const learnTemplates = (
   templates: Templates,
@@ -117,12 +116,13 @@ export const learnTemplates = (
   { isOptions, isIpfix }: { readonly isOptions: boolean; readonly isIpfix: boolean },
 ): boolean => {
   let at = from;
+  let isSound = true;
   // Zeros, and a remainder shorter than a header, are padding.
   while (end - at >= 4) {
-    if (view.getUint16(at, false) === 0) return true;
+    if (view.getUint16(at, false) === 0) break;
     const isWithdrawal = isIpfix && view.getUint16(at + 2, false) === 0;
     const headBytes = isOptions && !isWithdrawal ? 6 : 4;
-    if (end - at < headBytes) return true;
+    if (end - at < headBytes) break;
     if (isWithdrawal) {
       const id = view.getUint16(at, false);
       const all = [...templates.byId].filter(([, known]) => known.isOptions === isOptions);
@@ -136,13 +136,19 @@ export const learnTemplates = (
     if (head.id < FIRST_DATA_SET || !Number.isInteger(head.count)) return false;
     const found = fieldsAt(view, at + headBytes, end, head.count, isIpfix);
     if (found === undefined) return false;
+    at = found.next;
+    if (head.count > FIELDS_MAX) {
+      // An earlier template with this id would misread the new records.
+      forget(templates, head.id);
+      isSound = false;
+      continue;
+    }
     const fields = compacted(withoutScopes(found.fields, head.scopes));
     const { bytesMin, ids } = found;
     const habits = { isOfUlogd: isOfUlogd(ids), isSorted: isSorted(ids) };
     remember(templates, head.id, { fields, bytesMin, isOptions, ...habits });
-    at = found.next;
   }
-  return true;
+  return isSound;
 };
 
 /** Reads the record at `at` into `cells`. Returns the offset of the next record, or -1 if this one is cut off. */

@@ -253,3 +253,12 @@ test('an unused samplerId does not erase the selectorId', () => {
   read(ipfix([...FLOW, SAMPLER, [48, 1, 0]]));
   expect(flows).toMatchObject([{ sampling: 100 }]);
 });
+
+test('a template with too many fields ends the one that it replaces, and spares the next in its set', () => {
+  const long = [...ADDRESSES.toReversed(), ...FLOW.slice(2), ...Array<Cell>(256).fill([210, 1, 0])];
+  const { read, flows, counters } = readOf(ipfix(FLOW));
+  const templates = set(2, template(256, fieldsOf(long)), template(257, fieldsOf(FLOW)));
+  read(packetIpfix(HEAD, templates, dataOf(256, long), dataOf(257, FLOW)));
+  expect(flows.map(ends)).toEqual(Array(2).fill('198.51.100.7:50001 > 192.0.2.80:53'));
+  expect(counters.exporter_packets_malformed).toBe(1);
+});
