@@ -149,7 +149,8 @@ const NTP_EPOCH_S = 2_208_988_800;
 /** Seconds since 1900 and a fraction of 2^32 (RFC 7011, 6.1.9). pmacct writes seconds since 1970 and microseconds, in 8 bytes each. */
 const ntpUs = (view: DataView, at: number, length: 8 | 16): number => {
   if (length === 16) return unsigned(view, at, 8) * 1e6 + unsigned(view, at + 8, 8);
-  const seconds = view.getUint32(at, false) - NTP_EPOCH_S;
+  // The seconds wrap around in 2036. Counted from 1970, they last until 2106, as the export time does.
+  const seconds = (view.getUint32(at, false) - NTP_EPOCH_S) >>> 0;
   return (seconds + view.getUint32(at + 4, false) / 2 ** 32) * 1e6;
 };
 

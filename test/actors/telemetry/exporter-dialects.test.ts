@@ -262,3 +262,13 @@ test('a template with too many fields ends the one that it replaces, and spares 
   expect(flows.map(ends)).toEqual(Array(2).fill('198.51.100.7:50001 > 192.0.2.80:53'));
   expect(counters.exporter_packets_malformed).toBe(1);
 });
+
+test('a flow may span the wrap of NTP times in February 2036 (RFC 7011, 5.2)', () => {
+  const wrapS = Date.parse('2036-02-07T06:28:16Z') / 1e3;
+  const ntp = (seconds: number): Uint8Array => joined(number(seconds, 4), number(0, 4));
+  const cells: readonly Cell[] = [...FLOW, [154, 8, ntp(2 ** 32 - 1)], [155, 8, ntp(1)]];
+  const { read, flows } = reader();
+  const sets = [set(2, template(256, fieldsOf(cells))), dataOf(256, cells)];
+  read(packetIpfix({ seconds: wrapS + 2 }, ...sets), undefined, wrapS + 2);
+  expect(flows).toMatchObject([{ firstUs: (wrapS - 1) * 1e6, lastUs: (wrapS + 1) * 1e6 }]);
+});
