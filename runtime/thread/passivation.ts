@@ -4,6 +4,7 @@
  * subscription, a stashed message, a delivery, a feed, or a question whose asker still waits.
  */
 import type { Mailbox } from '../mailbox/mailbox.ts';
+import { isDraining } from './draining.ts';
 
 export type Passivation = {
   /** A message has come for an actor that sleeps. */
@@ -44,6 +45,7 @@ export const passivate = (mailbox: Mailbox, afterMs: number, on: Bedroom): Passi
     on.soon(); // A message may have arrived meanwhile.
   };
   const look = (): void => {
+    if (isDraining(mailbox)) return; // A new state would not know that it has to finish the drain.
     const idle = mailbox.rest === 'awake' && mailbox.settled && mailbox.account.total === handled;
     handled = mailbox.account.total;
     quiet = idle ? quiet + 1 : 0;
