@@ -16,10 +16,12 @@ import type { Host } from './host.ts';
 import type { Message, Received } from './message.ts';
 import type { Owed } from './owed.ts';
 import type { Receipts } from './receipts.ts';
+import type { Routes } from './routes.ts';
 
 type Receiver = ActorContext & {
   readonly asking: Asking;
   readonly receipts: Receipts;
+  readonly routes: Routes;
   kind: string;
   readonly owed: Owed | undefined;
 };
@@ -113,7 +115,10 @@ export class Inbox {
     const mine = i[at + 5] === this.mailbox.out.incarnation;
     const entry = mine ? this.mailbox.asking.settle(i[at + 4]!) : undefined;
     if (entry === undefined) {
-      lane.take(at);
+      // Decoding gives the answer's slabs back. If its layout is not known for sure, they are left to the sweep.
+      const by = mine ? this.mailbox.routes.protocolFor(lane.index) : undefined;
+      if (by === undefined || declinedBy(kind) !== undefined) lane.take(at);
+      else this.decode(lane, at, kind, by.receiveReply);
       this.dead('stale-reply', lane, 'answer');
       return undefined;
     }

@@ -170,6 +170,17 @@ export class Routes {
     });
   }
 
+  /** The protocol with which this actor writes to that one. Undefined unless there is exactly one. */
+  protocolFor(actor: number): Protocol | undefined {
+    let found: Protocol | undefined;
+    for (const { target, pool, protocol } of this.known) {
+      if (target !== actor && !pool?.members.some((member) => member.target === actor)) continue;
+      if (found !== undefined && found !== protocol) return undefined;
+      found = protocol;
+    }
+    return found;
+  }
+
   private find(address: Address): Route {
     checkAddress(address);
     if (this.misses >= MISSES_MAX) this.renew();
