@@ -8,12 +8,22 @@ import type { Ran, Run, RunOrder } from './spawner.ts';
 
 const running = new Set<ChildProcess>();
 
+/** `iptables` is often a wrapper script. The program behind it would keep the pipes open, and could still change the firewall. */
+const killGroup = (child: ChildProcess): void => {
+  try {
+    if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+  } catch {
+    // The group has ended, or belongs to another user. Node ignores the former here, and reports the latter as an `error` event.
+    child.kill('SIGKILL');
+  }
+};
+
 const started = (run: Run, path: string): Promise<Ran> =>
   new Promise((resolve) => {
     const { words, input, timeoutMs, outputBytesMax } = run;
     const [name = '', ...args] = words;
     const env = { ...process.env, PATH: path };
-    const child = spawn(name, args, { stdio: 'pipe', env });
+    const child = spawn(name, args, { stdio: 'pipe', env, detached: true });
     // A child that found no free file descriptor has no streams, and an error without a listener would end this process.
     if (child.stdout === undefined)
       return void child.on('error', (fault) => resolve(refused(fault)));
@@ -24,11 +34,11 @@ const started = (run: Run, path: string): Promise<Ran> =>
     let late = false;
     const timer = setTimeout(() => {
       late = true;
-      child.kill('SIGKILL');
+      killGroup(child);
     }, timeoutMs);
     const keep = (list: Buffer[]) => (chunk: Buffer) => {
       size += chunk.length;
-      if (size > outputBytesMax) child.kill('SIGKILL');
+      if (size > outputBytesMax) killGroup(child);
       else list.push(chunk);
     };
     const end = (ran: Ran): void => {
@@ -71,7 +81,7 @@ const carriedOut = async ({ runs, path, mayCall }: RunOrder): Promise<readonly R
 // Signals from a service manager are meant for the parent, which may need this helper to shut down cleanly.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {});
 process.on('disconnect', () => {
-  for (const child of running) child.kill('SIGKILL');
+  for (const child of running) killGroup(child);
   process.exit(0);
 });
 

@@ -48,6 +48,12 @@ test('a program that takes too long or prints too much is ended', async () => {
   expect(ran).toMatchObject({ how: 'failed', text: 'it printed more than 10000 bytes' });
 });
 
+test('a wrapper is ended together with the program that it has started', async () => {
+  // The answer comes only when `sleep` has closed the pipes too.
+  const ran = await run(['sh', '-c', 'sleep 100 & echo too much; wait'], { outputBytesMax: 3 });
+  expect(ran).toEqual({ how: 'failed', text: 'it printed more than 3 bytes' });
+});
+
 test('output that was cut is no success, although the program has ended with 0', async () => {
   const ran = await run(['sh', '-c', '(sleep 0.05; echo too much) &'], { outputBytesMax: 3 });
   expect(ran).toMatchObject({ how: 'failed' });
