@@ -182,6 +182,15 @@ const paced = (work: Work, page: Fetched): Fetched => {
   return { ...page, records, positions };
 };
 
+/**
+ * Whether the partition of a fetched record now ends before what the previous run had read. An end at or before the record itself
+ * is outdated, as when the leader was unreachable, and proves nothing.
+ */
+const hasShrunk = ({ ends, from }: Work, partition: number, offset: number): boolean => {
+  const end = ends[partition] ?? Infinity;
+  return offset < end && end < (from.next[partition] ?? -1);
+};
+
 /** Returns the number of flows in the page. */
 const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched): number => {
   const { queues, open, from, anew, source, report } = work;
@@ -192,7 +201,8 @@ const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched):
   }
   let [count, other, flows] = [0, 0, 0];
   for (const { partition, offset, value, timestampMs } of page.records) {
-    if (offset < (starts[partition] ?? -1)) anew.add(partition);
+    if (offset < (starts[partition] ?? -1) || hasShrunk(work, partition, offset))
+      anew.add(partition);
     if (!anew.has(partition) && isDone(from, partition, offset)) continue;
     count += 1;
     const told = read({ value, toldMs: timestampMs, partition, offset });

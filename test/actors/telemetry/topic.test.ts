@@ -265,6 +265,15 @@ test('a run that stops before it has read as far as the last one hands on what t
   expect([second.seconds, third.seconds]).toEqual([[0], [24, 100]]);
 });
 
+test('a recreated topic that is shorter is read whole, although the saved offset exists in it', async () => {
+  const after = JSON.stringify(topicPlaceOf([30], [new Set([0])]));
+  const records = [1, 2, 3].map((at) => zeekRecord(at));
+  let now = T * 1e3;
+  const run = await runOf(records, after, () => (now += 1e5))(1);
+  expect(run.seconds).toEqual([1, 2, 3]);
+  expect(parseTopicPlace(run.after)).toEqual({ next: [3], left: [[]] });
+});
+
 test('a handshake of TLS in one partition is added to its connection in another', async () => {
   const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
   const settings = config.parse({ source, batchDelayMs: 10 });
