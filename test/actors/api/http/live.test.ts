@@ -68,7 +68,6 @@ test('overviews follow one another while somebody listens', async () => {
 
 test('without a listener nothing is asked', async () => {
   let looks = 0;
-  const gone = Promise.withResolvers<void>();
   const one = await host({
     settings: { liveMs: 10 },
     system: {
@@ -78,7 +77,10 @@ test('without a listener nothing is asked', async () => {
       },
     },
   });
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
   const client = await follower(one);
+  await vi.advanceTimersByTimeAsync(10);
   await client.next();
   client.stop();
   await expect
@@ -87,8 +89,8 @@ test('without a listener nothing is asked', async () => {
     )
     .toBe(true);
   const before = looks;
-  setTimeout(gone.resolve, 60); // six periods
-  await gone.promise;
+  expect(before).toBeGreaterThan(0);
+  await vi.advanceTimersByTimeAsync(60);
   expect(looks).toBe(before);
 });
 
