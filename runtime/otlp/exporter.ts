@@ -195,12 +195,14 @@ class OtlpExporter implements Exporter {
   }
 
   private async post(path: Path, body: object, over: AbortSignal): Promise<Posted> {
-    const url = this.settings.url.replace(/\/+$/, '') + path;
+    const url = this.settings.url.replace(/\/*(?=[?#]|$)/, path);
     const deadline = AbortSignal.timeout(POST_DEADLINE_MS);
     try {
+      const headers = new Headers(readHeaders(this.settings.headersFile));
+      if (!headers.has('content-type')) headers.set('content-type', 'application/json');
       const answer = await fetch(url, {
         method: 'POST',
-        headers: { 'content-type': 'application/json', ...readHeaders(this.settings.headersFile) },
+        headers,
         body: JSON.stringify(body),
         redirect: 'error',
         signal: AbortSignal.any([deadline, over]),

@@ -245,7 +245,7 @@ test('headers come from a file, and a line that is none is named', async () => {
 test('a query in the URL is not logged, because it may hold a key', async () => {
   const { said } = await open([], { url: `http://127.0.0.1:${await freePort()}/?key=hunter2` });
   await until(() => said.length > 0);
-  expect(said[0]).toMatch(/collector at http:\S+\/\?\*\*\*: /);
+  expect(said[0]).toMatch(/collector at http:\S+\/v1\/metrics\?\*\*\*: /);
 });
 
 test('full rings of 64 threads are no more than a queue that overflows', async () => {
@@ -345,4 +345,23 @@ test('the counters of a child that is started again under its name have a new st
   await system.end();
   expect([first[0], second[0]]).toEqual([1_000_000n, 1_000_000n]);
   expect(second[1]).toBeGreaterThan(first[1]!);
+});
+
+test('the path of a signal goes before the query of the URL', async () => {
+  const other = await openCollector();
+  onTestFinished(() => other.close());
+  await open([span(1)], { url: `${other.url}/otlp/?key=a/`, intervalMs: 3_600_000 });
+  await exporter!.close();
+  exporter = undefined;
+  expect(other.received.map((one) => one.path)).toEqual([
+    '/otlp/v1/traces?key=a/',
+    '/otlp/v1/metrics?key=a/',
+  ]);
+});
+
+test('a Content-Type in the file of headers is not sent twice', async () => {
+  const file = headersFile('Content-Type: application/json\n');
+  const { exporter } = await open([], { headersFile: file, intervalMs: 3_600_000 });
+  await exporter.close();
+  expect(collector.received[0]!.headers['content-type']).toBe('application/json');
 });
