@@ -2,7 +2,7 @@
  * Turns any value into plain JSON data for display: bounded in depth, width and size, and without
  * secrets.
  */
-import { entriesShown, isSecret, itemsShown, MASK, redact } from '../topology/secrets.ts';
+import { entriesShown, isSecret, itemsShown, keyShown, MASK, redact } from '../topology/secrets.ts';
 
 export type Bounds = {
   /** Levels of nesting. */
@@ -68,12 +68,14 @@ const record = (
   size: number,
   walk: Walk,
 ): object => {
-  const shown: [string, unknown][] = [];
+  const shown = new Map<string, unknown>();
   for (const [key, value] of entries) {
-    if (shown.length === walk.bounds.entriesMax || walk.left <= 0) break;
-    shown.push([cut(key, walk.bounds.textMax), show(value, key, walk)]);
+    if (shown.size === walk.bounds.entriesMax || walk.left <= 0) break;
+    const text = cut(keyShown(key), walk.bounds.textMax);
+    // Keys that are objects, masked or cut can look the same, so a repeated one gets its position.
+    shown.set(shown.has(text) ? `${text} #${shown.size + 1}` : text, show(value, key, walk));
   }
-  if (shown.length < size) shown.push(['…', `${size - shown.length} more`]);
+  if (shown.size < size) shown.set('…', `${size - shown.size} more`);
   return Object.fromEntries(shown);
 };
 

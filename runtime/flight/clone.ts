@@ -76,6 +76,11 @@ const entriesOf = (value: object): [string, unknown][] | undefined => {
   }
 };
 
+/** A plain copy of a subclass would lose its methods, such as a `set` that evicts, and steps would compute another state on it. */
+const refuseSubclass = (value: object, base: { readonly name: string }): void => {
+  if (value.constructor?.name !== base.name) throw new Refusal('an object of a class');
+};
+
 const copyInside = (value: object, walk: Walk): unknown => {
   const keep = <T extends object>(copy: T): T => {
     walk.copies.set(value, copy);
@@ -86,18 +91,21 @@ const copyInside = (value: object, walk: Walk): unknown => {
     return keep(copyBytes(value));
   }
   if (Array.isArray(value)) {
+    refuseSubclass(value, Array);
     counted(walk, value.length);
     const copy = keep<unknown[]>(new Array(value.length));
     for (let k = 0; k < value.length; k++) copy[k] = copyOf(value[k], walk);
     return copy;
   }
   if (value instanceof Map) {
+    refuseSubclass(value, Map);
     counted(walk, 2 * value.size);
     const copy = keep(new Map<unknown, unknown>());
     for (const [key, one] of value) copy.set(copyOf(key, walk), copyOf(one, walk));
     return copy;
   }
   if (value instanceof Set) {
+    refuseSubclass(value, Set);
     counted(walk, value.size);
     const copy = keep(new Set<unknown>());
     for (const one of value) copy.add(copyOf(one, walk));

@@ -4,7 +4,8 @@
  * Functions are replaced by the place where they are, and whoever decodes them has to supply them.
  */
 
-import { entriesShown, isSecret, itemsShown, MASK, redact } from '../topology/secrets.ts';
+import { plainCode } from '../error-codes.ts';
+import { entriesShown, isSecret, itemsShown, keyShown, MASK, redact } from '../topology/secrets.ts';
 import { setOwn } from './clone.ts';
 import type { FunctionNames } from './functions.ts';
 
@@ -77,6 +78,18 @@ const decodePattern = (text: string, flags: string, lastIndex: number): RegExp |
   }
 };
 
+/** Steps tell errors apart by their name and code, so a replay needs both. */
+const encodeError = (error: Error): Encoded => {
+  const { name } = error;
+  const code = plainCode(error);
+  return {
+    $: 'error',
+    text: String(redact(error)),
+    ...(typeof name === 'string' && name !== 'Error' && { name: String(redact(name)) }),
+    ...(code !== undefined && { code: redact(code) as typeof code }),
+  };
+};
+
 const scalar = (value: unknown, place: string, names: FunctionNames): Encoded => {
   switch (typeof value) {
     case 'string':
@@ -90,7 +103,7 @@ const scalar = (value: unknown, place: string, names: FunctionNames): Encoded =>
     case 'bigint':
       return { $: 'bigint', text: String(value) };
     case 'function':
-      return { $: 'function', place: names.get(value) ?? place };
+      return { $: 'function', place: keyShown(names.get(value) ?? place) };
     default:
       return value === null ? null : { $: 'undefined' };
   }
@@ -134,9 +147,12 @@ const encode = (value: unknown, place: string, name: string, to: Writer): Encode
     const { source, flags, lastIndex } = value;
     return { $: 'regexp', text: String(redact(source)), flags, lastIndex };
   }
-  if (value instanceof Error) return { $: 'error', text: String(redact(value)) };
+  if (value instanceof Error) return encodeError(value);
   const entries = entriesShown(value, name).map(([key, one]) => [key, inner(one, key)] as const);
-  if ('$' in value) return { $: 'object', of: entries };
+  // Masked keys can be equal. As pairs they all stay, which keeps the numbers of later objects right.
+  if ('$' in value || entries.some(([key]) => keyShown(key) !== key)) {
+    return { $: 'object', of: entries.map(([key, one]) => [keyShown(key), one]) };
+  }
   return Object.fromEntries(entries);
 };
 
@@ -179,8 +195,10 @@ const decodeTagged = (value: { readonly [key: string]: Encoded }, from: Reader):
       return keep(URL.parse(text) ?? text);
     case 'regexp':
       return keep(decodePattern(text, String(value.flags), Number(value.lastIndex)));
-    case 'error':
-      return keep(new Error(text));
+    case 'error': {
+      const { $: _, text: __, ...fields } = value;
+      return keep(Object.assign(new Error(text), fields));
+    }
     case 'map': {
       const map = keep(new Map<unknown, unknown>());
       for (const [key, one] of value.of as [Encoded, Encoded][]) {

@@ -46,6 +46,9 @@ const masked = (text: string): string =>
     .replace(LEADING_PASSWORD, `$1:${MASK}@`)
     .replaceAll(PASSWORD, (all, user: string) => (all.endsWith('@') ? `${user}:${MASK}@` : all));
 
+/** A key may be a URL or a token, as in a map of connections or sessions. Most are plain words, which need no search. */
+export const keyShown = (key: string): string => (/^[a-z\d.]*$/i.test(key) ? key : masked(key));
+
 const AFTER_HOST = /^(\w+:\/\/[^/?#]*)[/?#].+/s;
 
 /** A `URL` stays one, because a replay gives it back to the actor. */
@@ -136,7 +139,7 @@ const inside = (value: object, name: string, walk: Walk): unknown => {
   }
   const entries = entriesShown(value, name);
   walk.left -= entries.length;
-  return Object.fromEntries(entries.map(([key, one]) => [key, shown(one, key, walk)]));
+  return Object.fromEntries(entries.map(([key, one]) => [keyShown(key), shown(one, key, walk)]));
 };
 
 /**

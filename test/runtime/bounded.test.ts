@@ -86,3 +86,18 @@ test('a getter that throws hides only its own field', () => {
 test('an error is shown although its message is no text', () => {
   expect(show(Object.assign(new Error(), { message: undefined }))).toBe('Error: undefined');
 });
+
+test('a password in a key is masked', () => {
+  const url = 'pg://u:hunter2@a';
+  expect(show([new Map([[url, 1]]), { [url]: 2 }])).toEqual([
+    { 'pg://u:***@a': 1 },
+    { 'pg://u:***@a': 2 },
+  ]);
+});
+
+test('entries whose keys look the same are all shown', () => {
+  const keys = [{ id: 1 }, { id: 2 }, `${'x'.repeat(30)}a`, `${'x'.repeat(30)}b`];
+  expect(Object.values(show(new Map(keys.map((key, k) => [key, k]))) as object)).toEqual([
+    0, 1, 2, 3,
+  ]);
+});

@@ -190,3 +190,28 @@ test('the empty places of a list are read back as undefined, not as null', () =>
   const written = JSON.parse(JSON.stringify(encodeValue(slots)));
   expect(decodeValue(written, () => undefined)).toEqual([undefined, 7, undefined]);
 });
+
+test('passwords in keys are masked, and later references stay right', () => {
+  const shared = { n: 1 };
+  const pools = { 'pg://u:hunter2@a': { close: () => 1 }, 'pg://u:hunter3@a': {} };
+  const text = JSON.stringify(encodeValue({ pools, first: shared, second: shared }));
+  expect(text).not.toContain('hunter');
+  expect(decodeValue(JSON.parse(text), () => undefined)).toMatchObject({ second: shared });
+});
+
+test('an error keeps the name and the code that a step may depend on', () => {
+  const error = Object.assign(new RangeError('gone'), { code: 'ENOENT' });
+  const decoded = decodeValue(JSON.parse(JSON.stringify(encodeValue(error))), none);
+  expect(decoded).toMatchObject({ name: 'RangeError', code: 'ENOENT', message: 'gone' });
+  expect(decodeValue({ $: 'error', text: 'old' }, none)).toStrictEqual(new Error('old'));
+});
+
+test('a subclass of a collection is not copied as if it were a plain one', () => {
+  for (const own of [
+    new (class extends Map {})(),
+    new (class extends Set {})(),
+    new (class extends Array {})(),
+  ]) {
+    expect(cloneState({ own }, LIMITS)).toMatchObject({ why: 'an object of a class' });
+  }
+});

@@ -91,3 +91,8 @@ test.each([
   expect(text).toContain(part);
   expect(text).not.toContain('hunter2');
 });
+
+test('a password is masked in a key', () => {
+  const url = 'pg://u:hunter2@a';
+  expect(redact({ [url]: 1 })).toEqual({ 'pg://u:***@a': 1 });
+});
