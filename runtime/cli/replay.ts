@@ -60,7 +60,7 @@ const why = (report: CrashReport): string | undefined => {
   if (dump === null) {
     return 'there is nothing to run again: the thread ended without an exception, or the message or the config was too large for a report';
   }
-  if (dump.phase === 'io') return 'io failed, not the core: there is nothing to run again';
+  if (dump.phase === 'io') return `${dump.why}: there is nothing to run again`;
   if (dump.stateIs === 'none' && dump.phase !== 'start')
     return `the report has no state: ${dump.why}`;
   return undefined;

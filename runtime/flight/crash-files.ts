@@ -1,7 +1,7 @@
 /** Crash reports on disk: a folder under dataDir, 0700, files 0600; the newest 32 are kept. */
 import { existsSync } from 'node:fs';
 import { readdir, rename, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { makeFolderAsync } from '#native/folders.ts';
 import { type CrashReport, reportText } from './report.ts';
 
@@ -46,6 +46,8 @@ export type CrashFiles = {
 export const openCrashFiles = (dataDir: string): CrashFiles => {
   const folder = crashFolder(dataDir);
   let waiting = 0;
+  /** The reports of this process, oldest first. They are newer than all others, whatever the clock has said. */
+  let own: readonly string[] = [];
   let last: Promise<unknown> = Promise.resolve();
   const put = async (report: CrashReport): Promise<string> => {
     await makeFolderAsync(folder);
@@ -53,10 +55,12 @@ export const openCrashFiles = (dataDir: string): CrashFiles => {
     await remove(folder, await endingIn(folder, '.json.new'));
     // List the old reports first. If the clock was set back, the new report would sort as the oldest and be removed.
     const earlier = await endingIn(folder, '.json');
+    earlier.sort((a, b) => own.lastIndexOf(a) - own.lastIndexOf(b));
     const file = freeFile(folder, report);
     // Written under another name first, so that nobody reads half a report.
     await writeFile(`${file}.new`, `${reportText(report)}\n`, { mode: 0o600 });
     await rename(`${file}.new`, file);
+    own = [...own, basename(file)].slice(-REPORTS_MAX);
     await remove(folder, earlier.slice(0, 1 - REPORTS_MAX));
     return file;
   };

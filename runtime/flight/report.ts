@@ -31,7 +31,7 @@ export type Dump = {
   /** The place that was passed to the actor's `init`. Reports from earlier releases lack it. */
   readonly place?: OwnPlace | undefined;
   readonly incarnation: number;
-  /** What threw: `start`, `step` or `drain` of the core, or the actor's io. `start` includes `init`. */
+  /** What threw: `start`, `step` or `drain` of the core, or the actor's io. `start` includes `init`. Without kept messages it is `io`. */
   readonly phase: 'start' | 'step' | 'drain' | 'io';
   /** The message that was being handled; null when there was none. */
   readonly message: Encoded;
@@ -131,9 +131,11 @@ const dumped = (mailbox: ActorContext, kind: string, error: unknown): Dump => {
   const isCore = kind === mailbox.kind && last !== undefined;
   const phase = isCore ? last.phase : 'io';
   const shown = kept.slice(0, isCore ? -1 : undefined);
-  const states = isCore
-    ? statesOf(mailbox)
-    : ({ stateIs: 'none', why: 'io failed, not the core', state: null } as const);
+  const why =
+    kind === mailbox.kind
+      ? 'no message is kept (node.flight.messages is 0)'
+      : 'io failed, not the core';
+  const states = isCore ? statesOf(mailbox) : ({ stateIs: 'none', why, state: null } as const);
   return {
     ...originOf(mailbox),
     incarnation: mailbox.out.incarnation,

@@ -109,12 +109,13 @@ test.each(['init', 'start'])('a throw in %s is reported, and replayed', async (f
   rmSync(dataDir, { recursive: true });
 });
 
-test('without a flight recorder the report says so, and holds the state as the crash left it', async () => {
+test('without a flight recorder the report says so, and does not blame the io', async () => {
   const running = await start(0);
   tell({ kind: 'add', n: 5 });
   tell({ kind: 'fall', n: 7 });
   const { report } = await reported(running);
   expect(report.dump).toMatchObject({ phase: 'io', stateIs: 'none' });
+  expect(report.dump!.why).toContain('node.flight.messages is 0');
 });
 
 const empty = (atMs: number): CrashReport => ({
@@ -185,4 +186,17 @@ test('what is no report is refused', () => {
   expect(() => parseReport('nonsense')).toThrow('this is not a crash report: not JSON');
   expect(() => parseReport('null')).toThrow('this is not a crash report of version 1');
   expect(() => parseReport('{"version":2}')).toThrow('this is not a crash report of version 1');
+});
+
+test('after the clock is set back, new reports displace old ones and not each other', async () => {
+  driver = openDriver();
+  const dataDir = mkdtempSync(path.join(tmpdir(), 'cybermesh-crash-'));
+  const files = openCrashFiles(dataDir);
+  for (let k = 0; k < REPORTS_MAX; k++) await files.write(empty(1e6 + k));
+  const first = await files.write(empty(1));
+  await files.write(empty(2));
+  const kept = readdirSync(crashFolder(dataDir));
+  rmSync(dataDir, { recursive: true });
+  expect(kept).toHaveLength(REPORTS_MAX);
+  expect(kept).toContain(path.basename(first!));
 });
