@@ -103,10 +103,12 @@ export class SpanWriter {
   private idOf(kind: string): number {
     let id = this.ids.get(kind);
     if (id === undefined) {
-      id = this.ids.size;
+      // Names that were cut can be equal, so a later writer may know fewer names than the ring has.
+      id = Atomics.load(this.words, NAMED);
       if (id >= NAMES_MAX) return NAMES_MAX;
       this.ids.set(kind, id);
-      const bytes = Buffer.from(kind.slice(0, NAME_BYTES), 'latin1');
+      const bytes = Buffer.alloc(NAME_BYTES);
+      bytes.write(kind);
       this.names.set(bytes, id * NAME_BYTES);
       Atomics.store(this.words, NAMED, id + 1);
     }
@@ -122,7 +124,7 @@ const namesIn = (memory: SharedArrayBuffer): string[] => {
   return Array.from({ length: named }, (_, id) => {
     const bytes = names.slice(id * NAME_BYTES, (id + 1) * NAME_BYTES);
     const end = bytes.indexOf(0);
-    return Buffer.from(bytes.subarray(0, end < 0 ? NAME_BYTES : end)).toString('latin1');
+    return Buffer.from(bytes.subarray(0, end < 0 ? NAME_BYTES : end)).toString();
   });
 };
 

@@ -163,3 +163,17 @@ test('a live trace finds a branch, such as a pool, by the end of its path', () =
   expect(sightings.specs()).toMatchObject([{ actors: [0, 1] }]);
   expect(() => sightings.openTap({ to: 'engins', perSecondMax: 1 })).toThrow('mean engines?');
 });
+
+test('a long kind does not mix up the names after restarts of the thread', () => {
+  const ring = memory();
+  const long = 'x'.repeat(50);
+  for (const kind of [long, long, 'first', 'second']) write(new SpanWriter(ring), 1, kind);
+  const cut = long.slice(0, 40);
+  expect(readSpans(ring).spans.map(({ kind }) => kind)).toEqual([cut, cut, 'first', 'second']);
+});
+
+test('a kind may be in any script', () => {
+  const ring = memory();
+  write(new SpanWriter(ring), 1, '注文'.repeat(10));
+  expect(readSpans(ring).spans[0]!.kind).toBe('注文'.repeat(10).slice(0, 13));
+});
