@@ -5,7 +5,7 @@ import { pause } from '#native/pause.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
 import { closest } from '#runtime/topology/nearest.ts';
 import { takeOutput } from './arguments.ts';
-import { type Command, EXIT } from './command.ts';
+import { type Command, EXIT, failure } from './command.ts';
 import { domainModules, eachSummaries } from './domain-modules.ts';
 import { runRecorded } from './recording.ts';
 import { SUMMARIES } from './summaries.ts';
@@ -128,19 +128,13 @@ const dispatch = async (
     return await (command.changes?.(args) === undefined ? run() : despiteOutput(streams, run));
   } catch (fault) {
     if ((fault as NodeJS.ErrnoException | undefined)?.syscall === 'uv_cwd') {
-      io.err('error: the working folder has been removed; change to one that exists');
-      return EXIT.failure;
+      return failure(io, 'the working folder has been removed; change to one that exists');
     }
     const denial = denialOf(fault);
-    if (denial !== undefined) {
-      if (json) io.out(JSON.stringify({ ok: false, error: denial }));
-      else io.err(`error: ${denial}`);
-      return EXIT.failure;
-    }
+    if (denial !== undefined) return failure(io, denial);
     // The name is compared because importing the class would load SQLite for every command.
     if (!isDiskRefusal(fault) && (fault as Error | undefined)?.name !== 'StoreError') throw fault;
-    io.err(`error: ${(fault as Error).message}`);
-    return EXIT.failure;
+    return failure(io, (fault as Error).message);
   }
 };
 

@@ -13,6 +13,16 @@ const NODE_OPTIONS = { data: { type: 'string' }, node: { type: 'string' } } as c
 export const NODE_USAGE = `The running node is found by its data folder: --data <folder>, else that of the topology file, if one
 is given, else CYBERMESH_NODE__DATADIR, else ./data. --node <name> says which of several nodes is meant.`;
 
+/** A node that does not answer is left to the command itself, which says so. */
+const warnOfOther = async (folder: string, name: string, io: CliIo): Promise<void> => {
+  const client = await connectNode(folder);
+  if (!client.ok) return;
+  const status = await client.value.status().catch(() => undefined);
+  client.value.close();
+  if (status === undefined || status.node === name) return;
+  io.err(`warning: the node on the data folder ${folder} is ${status.node}, not ${name}`);
+};
+
 /** Resolves the arguments to a data folder. On failure, it prints the error and returns an exit code. */
 export const dataDirOf = async (
   data: string | undefined,
@@ -24,7 +34,10 @@ export const dataDirOf = async (
     const folder = path.resolve(data ?? (process.env.CYBERMESH_NODE__DATADIR || DATA_DIR));
     // Each of several nodes has a subfolder, which --data may name already.
     const own = path.join(folder, name ?? '');
-    return ok(existsSync(controlPath(folder)) || !existsSync(own) ? folder : own);
+    if (name === undefined || existsSync(controlPath(own))) return ok(own);
+    if (!existsSync(controlPath(folder))) return ok(existsSync(own) ? own : folder);
+    await warnOfOther(folder, name, io);
+    return ok(folder);
   }
   const topology = await io.topology(file, nodeSettings(name));
   return topology === undefined ? err(EXIT.configuration) : ok(topology.node.dataDir);

@@ -1,7 +1,7 @@
 /** `trace`: shows messages between actors live, or the causal tree of one trace. */
 import { pause } from '#native/pause.ts';
 import type { Shown, TapWish, TraceSummary } from '#runtime/trace/sightings.ts';
-import { millis, traceTrees, treeText } from '#runtime/trace/tree.ts';
+import { millis, traceTrees, treeJson, treeText } from '#runtime/trace/tree.ts';
 import { type Parsed, readDuration } from './arguments.ts';
 import { EXIT } from './command.ts';
 import { namedNodes, openTaps, spansOf, tracesOf } from './several-nodes.ts';
@@ -132,18 +132,17 @@ const showTrace = async (asking: Asking, id: string): Promise<number> => {
   const { io, nodes } = asking;
   const trees = traceTrees(await spansOf(await namedNodes(nodes), id));
   const [tree] = trees;
-  if (tree === undefined) {
-    const fault = `no recorded trace begins with ${id}; ${NOTHING}`;
+  if (tree === undefined || trees.length > 1) {
+    const ids = trees.slice(0, LISTED).map((one) => one.trace);
+    const fault =
+      tree === undefined
+        ? `no recorded trace begins with ${id}; ${NOTHING}`
+        : `${trees.length} traces begin with ${id}: ${ids.join(', ')}`;
     if (io.json) io.out(JSON.stringify({ ok: false, error: fault }));
     else io.err(fault);
     return EXIT.failure;
   }
-  if (trees.length > 1) {
-    const ids = trees.slice(0, LISTED).map((one) => one.trace);
-    io.err(`${trees.length} traces begin with ${id}: ${ids.join(', ')}`);
-    return EXIT.failure;
-  }
-  io.out(io.json ? JSON.stringify(tree) : treeText(tree).join('\n'));
+  io.out(io.json ? treeJson(tree) : treeText(tree).join('\n'));
   return EXIT.ok;
 };
 

@@ -65,6 +65,27 @@ export const traceTrees = (spans: readonly Span[]): readonly TraceTree[] => {
   return [...byTrace].map(([trace, own]) => treeOf(trace, own));
 };
 
+/** `JSON.stringify` would overflow the stack on a chain of a few thousand steps. */
+export const treeJson = ({ roots, ...figures }: TraceTree): string => {
+  const parts: string[] = [];
+  const waiting: (Hop | string)[] = [];
+  const open = (fields: object, name: string, hops: readonly Hop[]): void => {
+    parts.push(`${JSON.stringify(fields).slice(0, -1)},"${name}":[`);
+    waiting.push(']}');
+    for (const [k, hop] of hops.toReversed().entries()) {
+      if (k > 0) waiting.push(',');
+      waiting.push(hop);
+    }
+  };
+  open(figures, 'roots', roots);
+  while (waiting.length > 0) {
+    const one = waiting.pop()!;
+    if (typeof one === 'string') parts.push(one);
+    else open({ span: one.span, waitedMs: one.waitedMs }, 'next', one.next);
+  }
+  return parts.join('');
+};
+
 /** A number with three significant digits: 0.012, 1.23, 123. */
 export const millis = (ms: number): string =>
   ms >= 100 ? ms.toFixed(0) : ms >= 1 ? ms.toFixed(2) : ms.toFixed(3);

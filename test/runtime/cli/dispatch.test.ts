@@ -100,3 +100,21 @@ test('a working folder that was removed is named as the cause', async () => {
     expect([code, err]).toEqual([1, expect.stringContaining('working folder has been removed')]);
   }
 });
+
+test('a store that cannot be opened is an error in JSON too', async () => {
+  const own = path.join(folder.path, 'broken');
+  mkdirSync(own);
+  const fault = "Object.assign(new Error('damaged'), { name: 'StoreError' })";
+  writeFileSync(
+    path.join(own, 'cli.js'),
+    `export const commands = { read: { run() { throw ${fault}; } } };`,
+  );
+  let printed = '';
+  const out = { write: (text: string) => (printed += text) };
+  await main(
+    ['read', '-o', 'json'],
+    { out, err: out },
+    { actorsRoot: pathToFileURL(`${folder.path}/`) },
+  );
+  expect(printed).toBe('{"ok":false,"error":"damaged"}\n');
+});

@@ -4,6 +4,7 @@ import { PassThrough } from 'node:stream';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { main } from '#runtime/cli/dispatch.ts';
 import { connectControl, type Shown, serveControl } from '#runtime/control/control.ts';
+import type { Span } from '#runtime/trace/sightings.ts';
 import { actorNode } from '#test/kit/actors/snapshots.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
@@ -163,4 +164,52 @@ test('commands that were suspended or forgotten do not lock the next one out', a
     await watching.tree();
   }
   expect(await commandLine('tree', '--data', dataDir)).toMatchObject({ code: 0, err: '' });
+});
+
+const serveNode = async (name: string, dataDir: string, spans: readonly Span[] = []) => {
+  const inside: Partial<Shown['inside']> = { spansOf: async () => spans };
+  const node = await serveControl(
+    { name, dataDir },
+    {
+      tree: () => actorNode(name),
+      metricsText: () => '',
+      notices: () => [],
+      facts: () => ({}),
+      deadLetters: () => ({ total: 0, byReason: {}, newest: [] }),
+      inside: inside as Shown['inside'],
+    },
+  );
+  onTestFinished(() => node.close());
+};
+
+test('--node reaches its node even if the folder above has a socket, and warns if another answers', async () => {
+  const data = path.join(made.path, 'both');
+  await serveNode('local', data);
+  await serveNode('east', path.join(data, 'east'));
+  const treeOf = (name: string) => commandLine('tree', '--data', data, '--node', name);
+  for (const name of ['east', 'local']) {
+    expect.soft(await treeOf(name)).toMatchObject({ out: expect.stringContaining(name), err: '' });
+  }
+  expect((await treeOf('west')).err).toContain('is local, not west');
+});
+
+const step = (trace: string, k: number, parent = k - 1): Span => ({
+  ...{ trace, span: `${k}`, parent: `${parent}`, actor: 'a', from: '' },
+  ...{ kind: 'k', cause: 'own', startMs: k, handledMs: 0 },
+});
+
+test('a trace that is a chain of thousands of steps is printed as JSON', async () => {
+  const data = path.join(made.path, 'chain');
+  const chain = Array.from({ length: 10_000 }, (_, k) => step('abcd', k));
+  await serveNode('chain', data, [...chain, step('abcd', 10_000, 0)]);
+  const { out } = await commandLine('trace', 'abcd', '--data', data, '-o', 'json');
+  expect(JSON.parse(out).roots?.[0].next.length).toBe(2);
+  expect(out.match(/"handledMs"/g)).toHaveLength(10_001);
+});
+
+test('an ambiguous trace id is an error in JSON too', async () => {
+  const data = path.join(made.path, 'two');
+  await serveNode('two', data, [step('abcd1', 1), step('abcd2', 2)]);
+  const { out } = await commandLine('trace', 'abcd', '--data', data, '-o', 'json');
+  expect(out).toContain('"error":"2 traces begin with abcd');
 });
