@@ -55,6 +55,10 @@ const loadActors = async (root: URL, names: Iterable<string>): Promise<Actors> =
   return loaded;
 };
 
+/** A faulty section is replaced by its defaults, from which no further errors may be concluded. */
+const isFaulty = (section: string, problems: readonly Problem[]): boolean =>
+  problems.some((one) => one.path.split('.')[0] === section);
+
 const checkSections = (
   root: Located,
 ): { readonly sections: Sections; readonly problems: Problem[] } => {
@@ -76,6 +80,7 @@ const checkSections = (
     ...{ node: read('node'), nodes: read('nodes') },
     ...{ database: read('database'), genesis: read('genesis') },
   };
+  if (isFaulty('genesis', problems)) return { sections, problems };
   const { create, file, sha256 } = sections.genesis;
   const genesisAt = get(root, 'genesis')?.at ?? root.at;
   if (create && (file ?? sha256) !== undefined) {
@@ -189,7 +194,7 @@ export const loadText = async (
   const owners = await loadActors(actorsRoot, ACTOR_SECTIONS);
   const applied = applyToSections(parsed, settings, (name) => sectionShape(name, owners));
   const document = applied.root;
-  const { tree, problems: expansion } = expandTree(document);
+  const { tree, problems: expansion, unused } = expandTree(document);
   const actors = await loadActors(actorsRoot, actorsNamed(tree));
   const shapeOfActor = (name: string): Shape | undefined => {
     const known = actors.get(name);
@@ -205,7 +210,11 @@ export const loadText = async (
   found.push(...applyToLines(tree, ofLines, shapeOfActor));
   const { sections, problems: inSections } = checkSections(document);
   found.push(...inSections, ...checkLines(tree));
-  found.push(...checkPhases(tree, sections.node.shutdown));
+  const phases = SECTIONS.node.shape.shutdown.safeParse(
+    plain(get(get(document, 'node'), 'shutdown')),
+    { jitless: true },
+  );
+  if (phases.success) found.push(...checkPhases(tree, phases.data));
   const checked = checkLine(tree, actors, found);
   if (checked?.kind !== 'group' || found.length > 0)
     return err(withForm(sortProblems(found), options.option));
@@ -224,6 +233,7 @@ export const loadText = async (
   const view = views.length === 1 ? views[0]! : whole;
   const { logLevel, threads } = sections.node;
   const warnings = (): readonly Problem[] => [
+    ...unused,
     ...problemsAt(sectionUrlWarnings(sections), tree, document),
     ...checkActors(({ warn }) => warn?.(view, threads), tree, document, actors),
   ];

@@ -1,4 +1,5 @@
 /** Expands the templates of the supervision tree. Values keep their places in the file. */
+import { isDeepStrictEqual } from 'node:util';
 import { type Entry, get, items, type Located, plain, scalar, text } from './document.ts';
 import { didYouMean } from './nearest.ts';
 import type { Problem, SourceLocation } from './problem.ts';
@@ -21,6 +22,8 @@ type Work = {
   readonly problems: Problem[];
   /** Parameters that some `$name` has asked for. */
   readonly used: Set<string>;
+  /** The templates that some line uses. */
+  readonly templates: Set<string>;
   /** The templates that are being expanded, outermost first. */
   readonly inside: readonly string[];
 };
@@ -84,6 +87,7 @@ const expandUse = (node: Located, path: string, scope: Scope, work: Work): Line 
     });
     return undefined;
   }
+  work.templates.add(String(plain(use)));
   const inside = [...work.inside, String(plain(use))];
   if (work.inside.includes(String(plain(use)))) {
     const message = `the template ${inside.at(-1)} uses itself: ${inside.join(', ')}`;
@@ -179,11 +183,34 @@ const expandChildren = (
   });
 };
 
+/** Warnings of settings that reach no line, and so are neither checked nor in force. */
+const unusedIn = (tree: Line, { root, used, templates }: Work): Problem[] => {
+  const sections = ACTOR_SECTIONS.flatMap((name) => {
+    const node = get(root, name);
+    if (node?.type !== 'map' || node.entries.size === 0 || used.has(name)) return [];
+    // A YAML alias passes a section on as well.
+    const isCopy = ({ settings }: Line): boolean =>
+      isDeepStrictEqual(plain(get(settings, 'config')), plain(node));
+    const message = `has no effect: no line has config: $${name}`;
+    return linesOf(tree).some(isCopy) ? [] : [{ at: node.at, path: name, message }];
+  });
+  const all = get(root, 'templates');
+  // A file may keep a template in reserve, but a flag or a variable is meant to change something.
+  const changed = [...(all?.type === 'map' ? all.entries.values() : [])]
+    .filter(({ key, keyAt }) => keyAt.origin !== 'file' && !templates.has(key))
+    .map(({ key, keyAt }) => ({
+      at: keyAt,
+      path: `templates.${key}`,
+      message: `has no effect: no line uses this template${didYouMean(key, [...templates])}`,
+    }));
+  return [...sections, ...changed];
+};
+
 /** Expands `supervise`; its settings are those of the root supervisor. */
 export const expandTree = (
   root: Located,
-): { readonly tree: Line; readonly problems: Problem[] } => {
-  const work: Work = { root, problems: [], used: new Set(), inside: [] };
+): { readonly tree: Line; readonly problems: Problem[]; readonly unused: readonly Problem[] } => {
+  const work: Work = { root, problems: [], used: new Set(), templates: new Set(), inside: [] };
   const supervise = get(root, 'supervise');
   const scope = new Map<string, Located>();
   for (const name of ['node', 'database', 'genesis', ...ACTOR_SECTIONS]) {
@@ -195,7 +222,7 @@ export const expandTree = (
     work.problems.push({ at: root.at, path: 'supervise', message });
   }
   const tree = expandGroup(supervise ?? EMPTY(root.at), '', scope, work, supervise?.at ?? root.at);
-  return { tree, problems: work.problems };
+  return { tree, problems: work.problems, unused: unusedIn(tree, work) };
 };
 
 /** Every line below, the line itself first. */

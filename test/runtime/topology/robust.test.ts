@@ -167,3 +167,32 @@ test('a key that is left empty gives errors with places, never an exception', as
     expect.stringMatching(/^t\.yaml:16:\d+ bus\.pool: /),
   ]);
 });
+
+const BARE = 'genesis: { create: true }\nsupervise: { children: [{ name: bus, actor: bus }] }';
+
+test('a fault in a section causes no errors about settings that are right', async () => {
+  const set = [
+    'genesis={ file: g.json, sha256: abc }',
+    'node={ logLevel: loud, shutdown: [{ name: last, deadlineMs: 1 }] }',
+    'bus.phase=last',
+  ];
+  const result = await loadText('t.yaml', BARE, { set });
+  expect(result.ok || result.error.map(({ path }) => path)).toEqual([
+    'node.logLevel',
+    'genesis.sha256',
+  ]);
+});
+
+test('settings that reach no actor give a warning', async () => {
+  const warned = async (content: string, ...set: string[]) => {
+    const result = await loadText('t.yaml', content, { set });
+    return result.ok && result.value.warnings().map(({ path }) => path);
+  };
+  expect(await warned(BARE, 'bus.driver=kafka', 'templates.typo.strategy=one_for_all')).toEqual([
+    'bus',
+    'templates.typo',
+  ]);
+  expect(
+    await warned(BARE.replace('actor: bus', 'actor: bus, config: $bus'), 'bus.driver=embedded'),
+  ).toEqual([]);
+});
