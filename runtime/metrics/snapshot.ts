@@ -53,11 +53,14 @@ const of = (snapshot: Snapshot, actor: string): readonly MetricsReading[] =>
 /** Validators count the same transactions, so the highest number is the right one. */
 const furthest = (values: readonly number[]): number => Math.max(0, ...values);
 
+/** Each of these actors sees its own part of the traffic, while every validator and agent sees the whole chain. */
+const SHARING: ReadonlySet<string> = new Set(['features', 'ensemble', 'signer']);
+
 /** How much has passed each stage since the start. */
 export const stagesOf = (snapshot: Snapshot): { readonly [S in Stage]: number } => {
   const counts = STAGES.map(([stage, actor]) => [
     stage,
-    furthest(of(snapshot, actor).map((metrics) => metrics.counters[`stage_${stage}`] ?? 0)),
+    (SHARING.has(actor) ? totalOf : counterOf)(snapshot, actor, `stage_${stage}`),
   ]);
   return Object.fromEntries(counts) as { readonly [S in Stage]: number };
 };

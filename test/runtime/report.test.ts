@@ -52,3 +52,13 @@ test('the table says whether state roots are equal', () => {
   const report = { ...reportOf(snapshot), stateRoots: { v1: 'aa', v2: 'bb' } };
   expect(reportTable(report)).toContain('State roots (2 different)');
 });
+
+test('the counts of several sensors are added up', () => {
+  const snapshot = sampleSnapshot();
+  const readings = [...snapshot.readings, ...snapshot.readings];
+  expect(reportOf({ ...snapshot, readings }).stages).toMatchObject({
+    flows: 2000,
+    vectors: 1980,
+    committed: 5,
+  });
+});
