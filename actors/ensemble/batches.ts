@@ -4,11 +4,11 @@
  */
 import { floatsOf, flowLastMs, WINDOW } from '#proto/flow-batch.ts';
 import { type HomeNetworks, homeNetworksIn } from '#proto/home-networks.ts';
-import { THREAT_COUNT } from '#proto/threats.ts';
+import { THREAT_COUNT, type Threat } from '#proto/threats.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
-import { type Findings, findingsIn } from './findings.ts';
+import { type Finding, type Findings, findingAt, findingsIn } from './findings.ts';
 import { COUNTED_AT } from './flow-times.ts';
-import type { Engine, ensemble } from './protocol.ts';
+import { ENGINES, type Engine, type ensemble } from './protocol.ts';
 
 type Incoming = MessagesTo<typeof ensemble>;
 export type BatchMessage = Extract<Incoming, { readonly kind: 'batch' }>;
@@ -103,4 +103,15 @@ export const verdictOf = (
     confidences: floatsOf(message.confidences.slice()),
     findings: findingsIn(reasons, measure && { measure, vectors, scores }),
   };
+};
+
+/** The one end that a finding concerns. Engines are asked in a fixed order, because that of their verdicts depends on the load. */
+export const soleEndOf = (batch: Pending, row: number, threat: Threat): Finding['about'] => {
+  for (const engine of ENGINES) {
+    const verdict = batch.verdicts.get(engine);
+    if (verdict?.findings.hasOneEnded !== true) continue;
+    const about = findingAt(verdict.findings, row, threat)?.about;
+    if (about !== undefined) return about;
+  }
+  return undefined;
 };

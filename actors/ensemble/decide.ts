@@ -4,14 +4,14 @@ import { F, FLOW, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
 import { isDenial, scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
 import { type AttackVector, countedSubject, plainVector, vectorsIn } from './attack-vectors.ts';
-import { clockMsOf, type Pending, type Verdict } from './batches.ts';
+import { clockMsOf, type Pending, soleEndOf, type Verdict } from './batches.ts';
 import { isSoleScanner } from './beside-flood.ts';
 import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
 import { FAMILIES, type Family } from './families.ts';
 import { type Finding, findingAt } from './findings.ts';
 import { type Growth, grown, postpone } from './growth.ts';
-import { isDoubtful, isExcused } from './incident.ts';
+import { accusesFrom, isDoubtful, isExcused } from './incident.ts';
 import { type Incidents, isFlooding, sight } from './incidents.ts';
 import { continuesFlood } from './lasting-floods.ts';
 import { ENGINES, type Engine } from './protocol.ts';
@@ -23,6 +23,7 @@ import {
   type Recall,
   readReasons,
   recalled,
+  recalledPeak,
   recalledReasons,
   remember,
 } from './recall.ts';
@@ -35,7 +36,7 @@ import {
   windowFacts,
   windowSubject,
 } from './subjects.ts';
-import { type Opinion, type Reason, type Vote, voteOn } from './vote.ts';
+import { calibrate, figure, type Opinion, type Reason, type Vote, voteOn } from './vote.ts';
 
 export type Deciding = {
   readonly config: EnsembleConfig;
@@ -176,18 +177,23 @@ const rememberAll = (
   }
 };
 
-/** The engines whose recalled opinions concern only other suspects. They vote, but do not count as accusers of this one. */
+/** The engines whose recalled opinions rest on other suspects. They vote, but do not count as accusers of this one. */
 const recalledOfOthers = (
-  recall: Recall,
+  { config, recall }: Deciding,
   keys: Keys | undefined,
   suspect: string,
+  { threat }: Vote,
+  { lastMs }: Subject,
   opinions: readonly Opinion[],
-): readonly Engine[] =>
-  keys === undefined || suspect === ''
-    ? []
-    : opinions
-        .map(({ engine }) => engine)
-        .filter((engine) => !isRecalledOf(recall, engine, keys, suspect));
+): readonly Engine[] => {
+  if (keys === undefined || suspect === '') return [];
+  const isOfOthers = (engine: Engine): boolean => {
+    const peak = recalledPeak(recall, engine, keys, suspect, lastMs);
+    if (peak === undefined) return true;
+    return figure(calibrate(peak, config.calibration[engine])) < accusesFrom(engine, threat);
+  };
+  return opinions.map(({ engine }) => engine).filter(isOfOthers);
+};
 
 /** The same vote with the reasons of each voice. */
 const withReasons = (
@@ -256,15 +262,6 @@ const unreachedBy = (batch: Pending, row: number, { threat }: Vote): Decision['u
   return unreached === undefined ? [] : [{ engine: 'rules', ...unreached }];
 };
 
-const soleEndOf = (batch: Pending, row: number, threat: Threat): Finding['about'] => {
-  for (const verdict of batch.verdicts.values()) {
-    if (verdict?.findings.hasOneEnded !== true) continue;
-    const about = findingAt(verdict.findings, row, threat)?.about;
-    if (about !== undefined) return about;
-  }
-  return undefined;
-};
-
 /** `math` may have learned a flood that has lasted for minutes as normal. The other engines then vote without it. */
 const voteOf = (
   { config, incidents }: Deciding,
@@ -313,7 +310,8 @@ const decideSubject = (
     const reasons = ruled?.reasons ?? [];
     const counted = countedSubject(batch.aggregates, row - batch.flows, subject, reasons);
     const about = subjectOf(decided.threat, counted, soleEndOf(batch, row, decided.threat));
-    const ofOthers = recalledOfOthers(recall, keys, suspect, opinions.slice(heard.length));
+    const earlier = opinions.slice(heard.length);
+    const ofOthers = recalledOfOthers(deciding, keys, suspect, decided, subject, earlier);
     const { isRecorded } = batch;
     const sighting = { subject: about, vote: decided, severity, ofOthers, vectors, isRecorded };
     const isAlone = (): boolean => isSoleScanner(batch, row);

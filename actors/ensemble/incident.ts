@@ -74,6 +74,10 @@ export const ACCUSERS_MIN = 2;
  */
 const FLOOD_RULE_FROM = 0.9;
 
+/** The calibrated score from which an engine counts towards a drop. */
+export const accusesFrom = (engine: Engine, threat: Threat): number =>
+  engine === 'rules' && isDenial(threat) ? FLOOD_RULE_FROM : ACCUSES_FROM;
+
 /** In a server's window, `math` sees only that the traffic has risen. That is no evidence against a client while the server copes. */
 const isHarmlessRise = (engine: Engine, subject: Subject): boolean =>
   engine === 'math' && subject.isCoping === true;
@@ -147,8 +151,7 @@ const addStanding = (incident: Incident, { subject, vote, ofOthers }: Sighting):
   const accusers = incident.accusers.get(source) ?? new Set();
   incident.accusers.set(source, accusers);
   for (const { engine, score } of vote.voices) {
-    const from = engine === 'rules' && isDenial(vote.threat) ? FLOOD_RULE_FROM : ACCUSES_FROM;
-    if (score < from || ofOthers?.includes(engine)) continue;
+    if (score < accusesFrom(engine, vote.threat) || ofOthers?.includes(engine)) continue;
     if (!isExcused(engine, vote.threat, subject)) accusers.add(engine);
   }
 };

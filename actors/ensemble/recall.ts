@@ -18,6 +18,9 @@ export type FindingRef = {
   readonly threat: Threat;
 };
 
+/** The highest score of one address since it was last unflagged for RECALL_MAX_MS, and the time of its newest. */
+type Suspect = { peak: number; atMs: number };
+
 type Remembered = {
   score: number;
   confidence: number;
@@ -26,7 +29,7 @@ type Remembered = {
   count: number;
   atMs: number;
   /** The addresses that were most recently flagged, oldest first. */
-  readonly suspects: Map<string, true>;
+  readonly suspects: Map<string, Suspect>;
 };
 
 /** The key of each engine's entry for one threat family and address. */
@@ -95,7 +98,7 @@ export const remember = (
       reasons,
       count: 1,
       atMs,
-      suspects: new Map([[suspect, true as const]]),
+      suspects: new Map([[suspect, { peak: score, atMs }]]),
     };
     touch(recall.said, place, fresh, recall.entriesMax);
     recall.unread.push(fresh);
@@ -106,7 +109,13 @@ export const remember = (
   known.confidence = Math.max(known.confidence, confidence);
   known.reasons = reasons;
   known.count += 1;
-  if (!known.suspects.has(suspect)) renew(known.suspects, suspect, true, SUSPECTS_MAX);
+  const own = known.suspects.get(suspect);
+  if (own === undefined || atMs - own.atMs > RECALL_MAX_MS) {
+    renew(known.suspects, suspect, { peak: score, atMs }, SUSPECTS_MAX);
+  } else {
+    own.peak = Math.max(own.peak, score);
+    own.atMs = Math.max(own.atMs, atMs);
+  }
   known.atMs = Math.max(known.atMs, atMs);
   touch(recall.said, place, known, recall.entriesMax);
 };
@@ -132,6 +141,18 @@ export const isRecalledOf = (
   keys: Keys,
   suspect: string,
 ): boolean => peek(said, keys[engine])?.suspects.has(suspect) === true;
+
+/** The highest score that the engine has lately given this suspect itself. The mean includes everybody else at the same address. */
+export const recalledPeak = (
+  { said }: Recall,
+  engine: Engine,
+  keys: Keys,
+  suspect: string,
+  atMs: number,
+): number | undefined => {
+  const own = peek(said, keys[engine])?.suspects.get(suspect);
+  return own !== undefined && atMs - own.atMs <= RECALL_MAX_MS ? own.peak : undefined;
+};
 
 export const recalledReasons = ({ said }: Recall, engine: Engine, keys: Keys): readonly Reason[] =>
   listOf(peek(said, keys[engine])?.reasons ?? []);

@@ -4,8 +4,9 @@ import type { Self } from '#actors/ensemble/core.ts';
 import { ENGINES } from '#actors/ensemble/protocol.ts';
 import { replay } from '#actors/ensemble/replay/replay.ts';
 import { utf8 } from '#proto/bytes.ts';
-import { recordsOf, WINDOW } from '#proto/flow-batch.ts';
+import { bytesOf, recordsOf, WINDOW } from '#proto/flow-batch.ts';
 import { err } from '#proto/result.ts';
+import { newScores, setScore } from '#proto/threats.ts';
 import type { Recorded } from '#runtime/recorder.ts';
 import { A, alarm, type Host, host, NONE, payloadOf, told, windowOf } from './core-host.ts';
 
@@ -151,4 +152,23 @@ test('after the first one the detections of a recording are told together', () =
   expect(scans(h, 5).map(counted)).toEqual([1, 0, 0, 0, 0]);
   expect(counted(h.step({ kind: 'sendDue' }))).toBe(4);
   expect(scans(host(), 3).map(counted)).toEqual([1, 1, 1]);
+});
+
+test('the ends that a report names do not depend on which engine answers first', () => {
+  const reportOf = (engines: readonly ('rules' | 'math')[]) => {
+    const h = host({}, { isRecorded: true });
+    h.batch(1, windowOf(A));
+    const matrix = newScores(1);
+    setScore(matrix, 0, 'brute_force', 0.95);
+    const said = { abstained: false, scores: bytesOf(matrix), confidences: bytesOf(matrix) };
+    for (const engine of engines) {
+      const about = engine === 'rules' ? 'source' : 'target';
+      const reasons = utf8(
+        JSON.stringify([{ subject: 0, threat: 'brute_force', reasons: [], about }]),
+      );
+      h.step({ kind: 'verdict', engine, epoch: 1, seq: 1, ...said, reasons });
+    }
+    return payloadOf(told(h.abstains('ml', 1), 'signer')[0]!);
+  };
+  expect(reportOf(['math', 'rules'])).toEqual(reportOf(['rules', 'math']));
 });
