@@ -27,7 +27,9 @@ export const config = z.strictObject({
     .min(1)
     .max(1_024)
     .default(128)
-    .describe('Batches that can wait to be scored; the engine abstains on further ones'),
+    .describe(
+      'Batches that can wait to be scored; the engine abstains on further ones, except in recordings',
+    ),
 });
 
 export type MlConfig = z.output<typeof config>;

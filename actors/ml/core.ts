@@ -1,7 +1,7 @@
 /**
  * Scores finished flows with one model, and answers the batches in order. It abstains on what the model does not know: windows,
  * flows of other protocols or of one packet, and vectors that are not finite. It abstains on a whole batch if the run fails or is
- * late, or too many batches wait.
+ * late, or too many batches of a live source wait.
  */
 
 import { ensemble } from '#actors/ensemble/protocol.ts';
@@ -124,7 +124,9 @@ const onBatch = (state: State, batch: Extract<Self, { readonly kind: 'batch' }>,
     state.pending.push({ ticket, epoch, seq, subjects: flows + windows, rows, verdict });
   };
   const none = new Uint32Array(0);
-  if (state.model === undefined || state.running >= state.config.inFlightMax) {
+  // For a recording, telemetry itself limits the number of batches that wait.
+  const isFull = batch.isRecorded !== true && state.running >= state.config.inFlightMax;
+  if (state.model === undefined || isFull) {
     fx.emit('batches_shed', 1);
     put(none, ABSTAINED);
     return answer(state, fx);

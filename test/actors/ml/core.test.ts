@@ -264,3 +264,9 @@ test('a new epoch forgets what waits, and batches of an older one are not looked
   one.step(scored(2, [0.1]));
   expect(verdicts(one.fx.take())).toMatchObject([{ epoch: 2, seq: 1 }]);
 });
+
+test('every batch of a recording is scored, however many wait', () => {
+  const one = opened({ inFlightMax: 2 });
+  for (const seq of [1, 2, 3]) one.step({ ...batch(seq, [{}]), isRecorded: true } as Self);
+  expect(runs(one.fx.take())).toHaveLength(3);
+});
