@@ -36,12 +36,13 @@ export const addGuesses = (
   const key = digitsAt(view, row * size + offset.address);
   const atS = get.lastMs(view, row) / 1000;
   const known = peek(guesses, key);
-  const isRecent = known !== undefined && Math.abs(atS - known.sinceS) <= HOUR_S;
+  const isRecent = known !== undefined && atS >= known.sinceS && atS - known.sinceS <= HOUR_S;
   const refused = isRecent ? known : { sinceS: atS, logins: 0, lastS: atS, port };
   // Windows overlap, so a window's logins are weighted by the fraction of a minute since the previous window.
   const passedS = Math.min(MINUTE_S, Math.max(0, atS - refused.lastS));
   refused.logins += (minute * passedS) / MINUTE_S;
-  refused.lastS = atS;
+  // The count outlasts a restart, after which the source may repeat windows.
+  refused.lastS = Math.max(refused.lastS, atS);
   refused.port = port;
   touch(guesses, key, refused, hostsMax);
 };

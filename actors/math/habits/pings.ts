@@ -7,11 +7,19 @@ import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
 import { isIcmp } from '#proto/ip.ts';
 import { pairDigitsAt } from '#proto/known-addresses.ts';
 
+type Told = {
+  readonly sinceS: number;
+  bytes: number;
+  /** The starts of the newest flows, which a restarted source may repeat, s. Habits that an earlier version saved lack them. */
+  countedS?: readonly number[];
+};
+
 /** Payload of pings that differed from the one before, by pair of hosts and within an hour. */
-export type Pings = Map<string, { readonly sinceS: number; bytes: number }>;
+export type Pings = Map<string, Told>;
 
 const HOUR_S = 3_600;
 export const PING_BYTES = 4_000;
+const FLOWS_KEPT = 64;
 const PAIRS_MAX = 1_024;
 /** Both directions together carry at most twice the data, with a margin for lost packets. */
 const ECHO_MAX = 2.1;
@@ -28,8 +36,12 @@ export const hearPings = (pings: Pings, view: DataView, row: number): number | u
   const atS = get.firstUs(view, row) / 1e6;
   const known = pings.get(key);
   const isRecent = known !== undefined && Math.abs(atS - known.sinceS) <= HOUR_S;
-  const now = isRecent ? known : { sinceS: atS, bytes: 0 };
-  now.bytes += told;
+  const now: Told = isRecent ? known : { sinceS: atS, bytes: 0 };
+  const { countedS = [] } = now;
+  if (!countedS.includes(atS)) {
+    now.bytes += told;
+    now.countedS = [...countedS, atS].slice(-FLOWS_KEPT);
+  }
   renew(pings, key, now, PAIRS_MAX);
   return now.bytes >= PING_BYTES ? now.bytes : undefined;
 };

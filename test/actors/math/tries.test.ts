@@ -1,7 +1,7 @@
 /** Attempts that are repeated over minutes to an hour, and ordinary traffic that resembles them. */
 import { expect, test } from 'vitest';
 import { config } from '#actors/math/config.ts';
-import { newHabits } from '#actors/math/habits/habits.ts';
+import { heedGuesses, judgeHabits, newHabits } from '#actors/math/habits/habits.ts';
 import { judgeTries, newTries } from '#actors/math/tries/tries.ts';
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
@@ -328,4 +328,34 @@ test('a slow scan is found on a host with many open ports, if twice as many are 
   expect(isFound(40, 90)).toBe(true);
   expect(isFound(40, 70)).toBe(false);
   expect(isFound(100, 150)).toBe(false);
+});
+
+test('failed logins that a restarted source repeats count once', () => {
+  const accusedAfter = (minutes: readonly number[]): number => {
+    const habits = newHabits(settings);
+    const failed = { side: 'source', address: STRANGER, logins: 2 } as const;
+    for (const minute of minutes)
+      heedGuesses(habits, windowsOf([{ ...failed, atS: 60 * minute }]), 1);
+    return judgeHabits(
+      settings,
+      habits,
+      batchOf([{ atS: 500, from: STRANGER, to: SERVER, port: 22 }]),
+    ).length;
+  };
+  const first = [0, 1, 2, 3, 4];
+  expect(accusedAfter([...first, ...first])).toBe(0);
+  expect(accusedAfter([...first, ...first, 5, 6, 7, 8])).toBe(1);
+  // The clock is set back.
+  expect(accusedAfter([30, ...first, 5, 6, 7, 8])).toBe(1);
+});
+
+test('pings that a restarted source repeats count once', () => {
+  const habits = newHabits(settings);
+  const accusedAt = (atS: number): number => {
+    const batch = batchOf([{ atS, to: STRANGER }]);
+    FLOW.set.protocol(recordsOf(batch.columns), 0, 1);
+    FLOW.set.nameBytes(recordsOf(batch.columns), 0, 2_500);
+    return judgeHabits(settings, habits, batch).length;
+  };
+  expect([0, 0, 130].map(accusedAt)).toEqual([0, 0, 1]);
 });
