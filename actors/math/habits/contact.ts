@@ -32,6 +32,10 @@ export type Contact = {
   readonly isInOrder: boolean;
   /** The connection began with this flow. Long connections are split into several flows. */
   readonly isBegun: boolean;
+  /** The flow is known to be a later part of its connection. If the source shows no flags, neither this nor `isBegun` holds. */
+  readonly isLater: boolean;
+  /** The flow timeout has cut the connection, which goes on in another flow. Only packets show that. */
+  readonly isCut: boolean;
   /**
    * Payload bytes that the initiator sent and received, without retransmissions if packets showed them. Both are NaN if only DNS
    * names were logged, and `downBytes` is NaN if the responses were not recorded.
@@ -179,6 +183,8 @@ export const contactOf = (
     beats: beatsOf(vectors, first),
     pauseMaxS: (vectors[first + F.fwd_iat_max] ?? 0) / 1e6,
     path: asks === undefined ? get.domainHead(view, row) : 0,
+    isLater: protocol === TCP && vectors[first + F.syn_flag_cnt] === 0,
+    isCut: flowCloseReason(view, row) === 'active',
     isBegun: protocol === UDP || (vectors[first + F.syn_flag_cnt] ?? 0) > 0,
   });
 };

@@ -31,7 +31,7 @@ import { heedKnock, type Knocks } from './knocks.ts';
 import { type Leads, newLeads, obey } from './leads.ts';
 import { heedMail, heedReader, type Mailings, type Readers } from './mailings.ts';
 import { type Names, newNames, overhear, search } from './names.ts';
-import { newTakings, type Takings, takeAway } from './open-stores.ts';
+import { type Guarded, newTakings, type Takings, takeAway } from './open-stores.ts';
 import { heedOrders, isBlindAt, newOrders, type Orders } from './orders.ts';
 import { hearPings, type Pings } from './pings.ts';
 import { isPutOutside } from './put-files.ts';
@@ -106,6 +106,7 @@ export type Habits = {
   readonly readers: Readers;
   readonly knocks: Knocks;
   readonly takings: Takings;
+  readonly guarded: Guarded;
   readonly tunnels: Tunnels;
   readonly customs: Customs;
   readonly reading?: Reading;
@@ -139,6 +140,7 @@ export const newHabits = ({ habitHostsMax, habitPairsMax }: MathConfig): Habits 
   readers: newLru(),
   knocks: newLru(),
   takings: newTakings(habitPairsMax),
+  guarded: newLru(),
   tunnels: newTunnels(habitPairsMax),
   customs: newCustoms(),
   newestS: 0,
@@ -265,13 +267,13 @@ const judgeOutside = (
 
 /** Checks a connection from an external host to an internal one. */
 const judgeStranger = (
-  { home, hosts, takings }: Habits,
+  { home, hosts, takings, guarded }: Habits,
   contact: Contact,
   subject: number,
 ): Accusation[] => {
   const { target, beganS } = contact;
   if (holds(hosts.known, target)) noteRole(hostAt(hosts, target, beganS), 'isCalled');
-  const bytes = takeAway(takings, home.named, contact);
+  const bytes = takeAway(takings, guarded, home.named, contact);
   if (bytes === undefined) return [];
   return [{ subject, threat: 'data_exfil', reasons: ofTaking(bytes), about: 'both' }];
 };

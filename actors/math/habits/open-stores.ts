@@ -6,6 +6,7 @@
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
+import { type Lru, remove, touch } from '#proto/lru.ts';
 import { isLocal, isPrivate } from '#proto/private-networks.ts';
 import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
@@ -27,18 +28,31 @@ const WITHIN_S = 300;
 export const TAKEN_BYTES = 1e6;
 const TIMES_MORE = 10;
 
+/** Long connections that began with TLS or a demand for a password, by their addresses and ports. Their later flows do not show that. */
+export type Guarded = Lru<string, true>;
+
+const isGuarded = (guarded: Guarded, sizeMax: number, contact: Contact): boolean => {
+  const { source, target, fromPort, toPort, clues, doubts, isLater, isCut } = contact;
+  const key = `${source}${target}${fromPort}>${toPort}`;
+  const wasGuarded = remove(guarded, key) === true && isLater;
+  const isAsked = toPort === RSYNC && (doubts & DOUBT.stated) !== 0;
+  if (!wasGuarded && !isAsked && (clues & CLUE.hello) === 0) return false;
+  if (isCut) touch(guarded, key, true, sizeMax);
+  return true;
+};
+
 /** For an inbound contact, returns the bytes that the external host has read, if they reach the limit. */
 export const takeAway = (
   takings: Takings,
+  guarded: Guarded,
   home: HomeNetworks,
   contact: Contact,
 ): number | undefined => {
-  const { source, target, to, toPort, clues, doubts, beganS, upBytes, downBytes } = contact;
+  const { source, target, to, toPort, beganS, upBytes, downBytes } = contact;
   if (!STORES.has(toPort) || !(downBytes > 0)) return undefined;
   // Universities and hosting providers run public mirrors with rsync in their own networks.
   if (!(toPort === RSYNC ? isPrivate(to) : isLocal(home, to))) return undefined;
-  const isAsked = toPort === RSYNC && (doubts & DOUBT.stated) !== 0;
-  if ((clues & CLUE.hello) !== 0 || isAsked) return undefined;
+  if (isGuarded(guarded, takings.sizeMax, contact)) return undefined;
   const key = `${source}${target}`;
   const taking = keptAt(takings, key, () => ({ sinceS: beganS, upBytes: 0, downBytes: 0 }));
   if (!isWithin(WITHIN_S, taking.sinceS, contact)) {

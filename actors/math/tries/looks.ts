@@ -26,6 +26,8 @@ const PORTS: ReadonlySet<number> = new Set([
 export const look = ({ seen }: Looks, contact: Contact): number | undefined => {
   const { source, target, toPort, beganS, upBytes } = contact;
   if (!PORTS.has(toPort) || upBytes > SAID_BYTES_MAX) return undefined;
+  // A quiet part of a long session is no probe.
+  if (contact.isLater) return undefined;
   const key = `${source}${toPort}`;
   const hosts = keptAt(seen, key, () => new Map<string, number>());
   renew(hosts, target, beganS, HOSTS_KEPT);
