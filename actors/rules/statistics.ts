@@ -1,4 +1,5 @@
 /** The statistics that a rule may name: of a window (counts, ratios) and of a flow (its features). */
+
 import { hasWaited } from '#proto/context.ts';
 import {
   FEATURE_COUNT,
@@ -12,6 +13,7 @@ import {
 } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
 import { INTRUSIONS, type Intrusion, intrusionsOf } from '#proto/intrusions.ts';
+import { isV4 } from '#proto/ip.ts';
 import { GREETING_PORTS, LINE_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 import {
   asked,
@@ -165,7 +167,7 @@ const soughtPeersAside: WindowStatistic = (view, row) => {
 const isBroadcast: WindowStatistic = (view, row) => {
   const bytes = WINDOW.address.address(view, row);
   for (let i = 10; i < 16; i += 1) if (bytes[i] !== 0xff) return 0;
-  return 1;
+  return Number(isV4(bytes));
 };
 
 /** The broadcast address has a window for ICMP, for DHCP, and for the messages of an ARP storm. */

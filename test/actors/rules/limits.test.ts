@@ -7,6 +7,7 @@ import { core, type Self } from '#actors/rules/core.ts';
 import { evaluate, type Finding, newMemory } from '#actors/rules/evaluate.ts';
 import { pathOf } from '#actors/rules/io.ts';
 import { floatsOf, recordsOf, WINDOW, WINDOW_SIDES, windowSide } from '#proto/flow-batch.ts';
+import { parseIp } from '#proto/ip.ts';
 import { scoreAt } from '#proto/threats.ts';
 import { type EncodedVerdict, FINDINGS_MAX } from '#proto/verdict.ts';
 import { recorder } from '#runtime/recorder.ts';
@@ -122,4 +123,19 @@ test('a flow rule counts anew when its conditions change, and goes on when its l
   };
   expect(countAfter({ where: [{ statistic: 'totlen_fwd_pkts', atLeast: 5_000 }] })).toBe(1);
   expect(countAfter({ limit: 2 })).toBe(10);
+});
+
+test.each([
+  ['255.255.255.255', ['arp_storm.arpMessages']],
+  ['2001:db8::ffff:ffff:ffff', []],
+])('packets to %s have the reasons %j', (address, reasons) => {
+  const aggregates = new Uint8Array(WINDOW.size);
+  const view = recordsOf(aggregates);
+  WINDOW.set.side(view, 0, WINDOW_SIDES.indexOf('destination'));
+  WINDOW.set.spanMs(view, 0, 1_000);
+  WINDOW.set.packets(view, 0, 500);
+  WINDOW.address.address(view, 0).set(parseIp(address)!);
+  const { table } = engineOf([], SHIPPED.windows).state;
+  const { findings } = evaluate(table!, newMemory(), { ...batchOf([]), windows: 1, aggregates });
+  expect(findings.map((one) => one.reasons[0]?.feature)).toEqual(reasons);
 });
