@@ -38,6 +38,8 @@ export const lookerAt = (
       }
       complained = false;
     } catch (cause) {
+      // A file that appears after the start may be half written too.
+      before ??= new Uint8Array(0);
       if (complained) return;
       complained = port.deliver({ kind: 'unreadable', reason: `${path}: ${said(cause)}` });
     }

@@ -45,3 +45,7 @@ test('a missing file is reported once each time that it goes away', async () => 
     'unreadable',
   ]);
 });
+
+test('a file that was missing at the start is not loaded while it is being written', async () => {
+  expect(await loadedOf(undefined, 'half', 'whole', 'whole')).toEqual(['unreadable', 'whole']);
+});
