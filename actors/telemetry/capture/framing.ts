@@ -70,7 +70,7 @@ const MAGICS: ReadonlyMap<number, Magic> = new Map(
   ]),
 );
 
-const pcapFraming = (queue: ByteQueue, magic: Magic): ((frame: Frame) => Taken) => {
+const pcapFraming = (queue: ByteQueue, magic: Magic): ((frame: Frame) => Taken | 'nothing') => {
   const { little, nanos, headerBytes } = magic;
   let link = -1;
   return (frame) => {
@@ -78,6 +78,8 @@ const pcapFraming = (queue: ByteQueue, magic: Magic): ((frame: Frame) => Taken) 
       if (unread(queue) < FILE_HEADER_BYTES) return 'more';
       link = queue.view.getUint32(queue.start + 20, little) & 0xffff;
       queue.start += FILE_HEADER_BYTES;
+      // A capture without packets may be followed at once by the header of another.
+      return 'nothing';
     }
     if (unread(queue) < headerBytes) return 'more';
     const at = queue.start;

@@ -348,3 +348,9 @@ test('pcapng: a packet that is too large to be read costs only itself', () => {
   expect(packets.map(({ number }) => number)).toEqual([1, 3]);
   expect(counts).toMatchObject({ packets: 3, malformed: 1 });
 });
+
+test.each([1, 1_000])('an empty capture among joined ones hides none, in chunks of %i', (size) => {
+  const filled = pcap(one(ethernet(synDatagram)));
+  const found = read(Buffer.concat([pcap([]), filled, pcap([]), filled, pcap([])]), size);
+  expect(found).toMatchObject({ counts: { packets: 2, malformed: 0 }, truncated: false });
+});
