@@ -104,6 +104,15 @@ const withResumptions = (files: readonly InputFile[]): readonly InputFile[] => {
     .reverse();
 };
 
+/** Moves the files of a rotation behind its first one. Captures of another link from the same period would otherwise split it. */
+const withRotationsTogether = (files: readonly InputFile[]): readonly InputFile[] => {
+  const rotations = new Set(files.filter(isOfRotation).map(({ name }) => familyOf(name)));
+  const groups = Map.groupBy(files, ({ name }, index) =>
+    rotations.has(familyOf(name)) ? familyOf(name) : index,
+  );
+  return [...groups.values()].flat();
+};
+
 /**
  * Sorts captures by the time of their first packet, because a ring buffer can start at any file name. A file without a time, such as
  * the still empty newest file of a ring, stays after its predecessor. Tables stay sorted by name.
@@ -115,7 +124,8 @@ export const inOrder = (kind: Kind, files: readonly InputFile[]): readonly Input
     us = file.firstUs ?? us;
     return { file, us };
   });
-  return withResumptions(timed.toSorted((one, other) => one.us - other.us).map(({ file }) => file));
+  const byTime = timed.toSorted((one, other) => one.us - other.us).map(({ file }) => file);
+  return withResumptions(withRotationsTogether(byTime));
 };
 
 /** The files to read, or one sentence that names the path, what is wrong and what to do. */

@@ -358,3 +358,12 @@ test.each([
     expect(JSON.stringify(log).match(/mergecap/g) ?? []).toHaveLength(warnings);
   },
 );
+
+test('two rotations of the same period in one folder are one recording each', async () => {
+  const place = folder();
+  for (const [i, piece] of pieces.entries())
+    for (const link of ['lan', 'wan'])
+      writeFileSync(path.join(place, `${link}.pcap${i || ''}`), piece);
+  const { flows, epochs } = await flowsIn(place);
+  expect([flows.length, epochs]).toEqual([80, 2]);
+});
