@@ -1,6 +1,7 @@
 /** Opens the configured source. Modules that only one kind of source needs are loaded on demand. */
 import { unreachable } from '#proto/result.ts';
 import type { IoPort } from '#runtime/actor.ts';
+import type { Memory } from './capture/reader.ts';
 import type { TelemetryConfig } from './config.ts';
 import type { Self } from './core.ts';
 import type { SourceFile } from './files.ts';
@@ -18,7 +19,7 @@ type Opener = (at: Position) => Reading;
 export const recordingReading = (
   files: readonly InputFile[],
   first: number,
-  open: (file: InputFile, index: number) => Reading,
+  open: (file: InputFile, index: number, memory?: Memory) => Reading,
   onOverlap?: (file: InputFile, next: InputFile) => void,
 ): Reading => {
   let at = first;
@@ -32,7 +33,7 @@ export const recordingReading = (
       if (!goesOn(file, next, step.lastUs ?? 0)) return { ...step, files: at + 1 - first };
       reading.close();
       at += 1;
-      reading = open(next!, at);
+      reading = open(next!, at, step.memory);
       return { ...step, fileEnd: false };
     },
     close: () => reading.close(),
@@ -66,9 +67,9 @@ const fileOpener = (
 ): Opener => {
   const labels: LabelTable = [];
   const pipes = new Map<SourceFile, () => Reading>();
-  const open = (file: InputFile, index: number): Reading => {
+  const open = (file: InputFile, index: number, memory?: Memory): Reading => {
     port.log('info', 'reading', { file: file.path });
-    return fileReading(source, file, index, batchMax, labels, port, batchDelayMs);
+    return fileReading(source, file, index, batchMax, labels, port, batchDelayMs, memory);
   };
   let isWarned = false;
   const warnOfOverlap = (file: InputFile, next: InputFile): void => {

@@ -2,6 +2,7 @@
 import { pause } from '#native/pause.ts';
 import { isShortage } from '#native/shortage.ts';
 import { captureSteps } from './capture/file-reading.ts';
+import type { Memory } from './capture/reader.ts';
 import type { SyntheticConfig, TelemetryConfig } from './config.ts';
 import type { SourceBatch } from './core.ts';
 import { type OpenFile, openBytes, type SourceFile, waitingFor } from './files.ts';
@@ -54,13 +55,14 @@ export const fileReading = (
   labels: LabelTable,
   report: Reporter,
   delayMs?: number,
+  memory?: Memory,
 ): Reading => {
   const bytes = file.isPipe ? openBytes(file) : openPatiently(file, report);
   const isDelayed = file.isPipe && delayMs !== undefined;
   const opened = isDelayed ? { ...bytes, chunks: () => withDelay(bytes.chunks(), delayMs) } : bytes;
   const steps =
     source.kind === 'pcap'
-      ? captureSteps(file, opened, fileIndex, batchMax, source.tunnelsFrom, report)
+      ? captureSteps(file, opened, fileIndex, batchMax, source.tunnelsFrom, report, memory)
       : tableSteps(file, opened, fileIndex, batchMax, labels, source.dates, report);
   return {
     next: async () => {

@@ -1,6 +1,7 @@
 /** The batches that an open source returns, and how it reports counters and log lines. */
 import type { LogFields, LogLevel } from '#runtime/actor.ts';
 import type { Account } from './account.ts';
+import type { Memory } from './capture/reader.ts';
 import type { SourceBatch } from './core.ts';
 import type { TableMark } from './position.ts';
 
@@ -19,6 +20,8 @@ export type Step = {
   /** Set at the end of a file: its account, and the time of its last packet. */
   readonly account?: Account;
   readonly lastUs?: number;
+  /** Set at the end of a capture: what it has shown of duplicates, routers and ARP sweeps. */
+  readonly memory?: Memory;
   /** The number of files that this step completes, which is more than one if they form one recording. */
   readonly files?: number;
 };

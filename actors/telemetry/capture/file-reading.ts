@@ -7,7 +7,14 @@ import { faultOf } from '../inspect.ts';
 import { DUE } from '../pipe-delay.ts';
 import { isSampled, type Reporter, type Step } from '../step.ts';
 import { straysIn } from '../stray-times.ts';
-import { type Batch, type CaptureCounts, type CaptureReader, captureReader } from './reader.ts';
+import {
+  type Batch,
+  type CaptureCounts,
+  type CaptureReader,
+  captureReader,
+  type Memory,
+  newMemory,
+} from './reader.ts';
 
 const EMPTY: SourceBatch = { shape: 'packets', count: 0, packets: new Uint8Array(0) };
 
@@ -102,7 +109,10 @@ export async function* captureSteps(
   batchMax: number,
   tunnelsFrom: readonly string[],
   report: Reporter,
+  memory: Memory = newMemory(tunnelsFrom),
 ): AsyncGenerator<Step, void, void> {
+  // Each file has its own account.
+  memory.tunnels.closed = 0;
   const reader = captureReader(
     fileIndex,
     batchMax,
@@ -114,6 +124,7 @@ export async function* captureSteps(
       report.log('warn', 'malformed packet skipped', fields);
     },
     tunnelsFrom,
+    memory,
   );
   let head = new Uint8Array(0);
   for await (const chunk of opened.chunks()) {
@@ -133,5 +144,5 @@ export async function* captureSteps(
   const account = { ...accountOf(reader.counts), fault: fault && `${file.path} ${fault}` };
   sayCounts(file, reader.counts, account, report);
   const last = batch === undefined ? EMPTY : batchOf(batch);
-  yield { batch: last, fileEnd: true, account, lastUs: reader.lastUs() };
+  yield { batch: last, fileEnd: true, account, lastUs: reader.lastUs(), memory };
 }

@@ -71,14 +71,14 @@ const countLeftOut = (counts: CaptureCounts, why: number, link: number): void =>
   counts.unknownLink = link;
 };
 
-/** What a reader remembers from one frame to the next. */
-type Memory = {
+/** What a reader remembers from one frame to the next, and passes on to the next file of its recording. */
+export type Memory = {
   readonly tunnels: Tunnels;
   readonly neighbours: Neighbours;
   readonly recent: Recent;
 };
 
-const newMemory = (tunnelsFrom: readonly string[]): Memory => ({
+export const newMemory = (tunnelsFrom: readonly string[]): Memory => ({
   tunnels: newTunnels(trustIn(tunnelsFrom)),
   neighbours: newNeighbours(),
   recent: newRecent(),
@@ -115,11 +115,11 @@ export const captureReader = (
   batchMax: number,
   onMalformed: (packet: Malformed) => void = () => undefined,
   tunnelsFrom: readonly string[] = [],
+  memory: Memory = newMemory(tunnelsFrom),
 ): CaptureReader => {
   const frames = framing();
   const frame = newFrame();
   const counts = noCounts();
-  const memory = newMemory(tunnelsFrom);
   const timeline = newTimeline(PACKET_TIMES);
   let state: ReaderState = 'reading';
   let bytes = new Uint8Array(PACKET.size * batchMax);

@@ -367,3 +367,13 @@ test('two rotations of the same period in one folder are one recording each', as
   const { flows, epochs } = await flowsIn(place);
   expect([flows.length, epochs]).toEqual([80, 2]);
 });
+
+test('what one file has shown of the sensor holds for the rest of its recording', async () => {
+  const place = folder();
+  const twice = PACKETS.flatMap((packet) => [packet, packet]);
+  for (const i of [0, 1])
+    writeFileSync(path.join(place, `x.pcap${i}`), pcap(twice.slice(i * 280, (i + 1) * 280)));
+  const uncut = path.join(folder(), 'x.pcap');
+  writeFileSync(uncut, pcap(twice));
+  expect((await flowsIn(place)).flows).toEqual((await flowsIn(uncut)).flows);
+});
