@@ -60,16 +60,26 @@ export const fileReading = (
   const bytes = file.isPipe ? openBytes(file) : openPatiently(file, report);
   const isDelayed = file.isPipe && delayMs !== undefined;
   const opened = isDelayed ? { ...bytes, chunks: () => withDelay(bytes.chunks(), delayMs) } : bytes;
+  let isClosed = false;
+  // Closing ends a pending read early, which must not pass for the end of the file or for damage.
+  const whileOpen: Reporter = {
+    emit: (name, value) => isClosed || report.emit(name, value),
+    log: (level, text, fields) => isClosed || report.log(level, text, fields),
+  };
   const steps =
     source.kind === 'pcap'
-      ? captureSteps(file, opened, fileIndex, batchMax, source.tunnelsFrom, report, memory)
-      : tableSteps(file, opened, fileIndex, batchMax, labels, source.dates, report);
+      ? captureSteps(file, opened, fileIndex, batchMax, source.tunnelsFrom, whileOpen, memory)
+      : tableSteps(file, opened, fileIndex, batchMax, labels, source.dates, whileOpen);
   return {
     next: async () => {
       const { done, value } = await steps.next();
+      if (isClosed) return { batch: EMPTY, fileEnd: false };
       return done === true ? { batch: EMPTY, fileEnd: true } : value;
     },
-    close: opened.close,
+    close: () => {
+      isClosed = true;
+      opened.close();
+    },
   };
 };
 

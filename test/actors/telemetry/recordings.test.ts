@@ -9,6 +9,8 @@ import { config } from '#actors/features/config.ts';
 import { createMeter, type FlowBatch } from '#actors/features/meter/meter.ts';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { describeFile, openBytes } from '#actors/telemetry/files.ts';
+import { recordingReading } from '#actors/telemetry/opening.ts';
+import { fileReading } from '#actors/telemetry/reading.ts';
 import { FEATURE_NAMES, recordsOf } from '#proto/flow-batch.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -376,4 +378,18 @@ test('what one file has shown of the sensor holds for the rest of its recording'
   const uncut = path.join(folder(), 'x.pcap');
   writeFileSync(uncut, pcap(twice));
   expect((await flowsIn(place)).flows).toEqual((await flowsIn(uncut)).flows);
+});
+
+test('a recording that is closed during a read reports no damage and opens no more', async () => {
+  const source = { kind: 'pcap' as const, path: path.join(folder(), 'x.pcap1'), tunnelsFrom: [] };
+  writeFileSync(source.path, pcap(PACKETS));
+  const file = describeFile(source.path, statSync(source.path));
+  const events: string[] = [];
+  const report = { emit: () => undefined, log: (_: string, text: string) => events.push(text) };
+  const reading = recordingReading([file, file], 0, (one, index) => {
+    events.push('opened');
+    return fileReading(source, one, index, 10, [], report);
+  });
+  await Promise.all([reading.next(), reading.close()]);
+  expect(events).toEqual(['opened']);
 });
