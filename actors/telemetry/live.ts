@@ -1,14 +1,7 @@
 /** Packets of a network interface as they come, read like those of a capture. */
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { FRAME_BYTES_MAX, openPacketSocket, type PacketSocket } from '#native/packet-socket.ts';
-import { leftOutIn } from './account.ts';
-import {
-  accountOf,
-  closedTunnelsIn,
-  duplicatesIn,
-  isSnapped,
-  snappedIn,
-} from './capture/file-reading.ts';
+import { counting, watchingFlaws } from './capture/file-reading.ts';
 import { newFrame } from './capture/framing.ts';
 import { type CaptureReader, captureReader } from './capture/reader.ts';
 import type { LiveConfig, TelemetryConfig } from './config.ts';
@@ -17,17 +10,13 @@ import type { Reading, Reporter, Step } from './step.ts';
 /** The pause while no packets arrive. It is short compared with a batch, and long compared with the cost of waking up. */
 const POLL_MS = 5;
 const WATCH_MS = 1000;
-/** A warning is logged if none of this many packets was usable. */
-const USELESS_MIN = 1000;
-/** Fewer packets that are cut off may only be malformed. */
-const SNAPPED_MIN = 100;
 
 const packets = (batch: { readonly count: number; readonly bytes: Uint8Array }): Step => ({
   batch: { shape: 'packets', count: batch.count, packets: batch.bytes },
   fileEnd: false,
 });
 
-/** Once a second, reports kernel drops, skipped and truncated packets, tunnels that were not decapsulated, and changes of the link state. */
+/** Counts the packets. Once a second, it also reports kernel drops, flaws of the capture and changes of the link state. */
 const watching = (
   socket: PacketSocket,
   reader: CaptureReader,
@@ -35,37 +24,16 @@ const watching = (
   report: Reporter,
 ) => {
   let askedMs = Number.NEGATIVE_INFINITY;
-  let isSaid = false;
-  let duplicates = 0;
-  let notIp = 0;
-  let isTunnelSaid = false;
-  let isSnapSaid = false;
+  const count = counting(reader.counts, report);
+  const watchFlaws = watchingFlaws(name, reader.counts, report);
   return (nowMs: number): void => {
+    count();
     if (nowMs - askedMs < WATCH_MS) return;
     askedMs = nowMs;
     const event = socket.watch();
     if (event === 'down') report.log('warn', `${name} is down: capturing resumes when it is back`);
     if (event === 'back') report.log('info', `${name} is back`);
-    const account = accountOf(reader.counts);
-    if (!isSaid && account.read >= USELESS_MIN && account.read === account.leftOut) {
-      isSaid = true;
-      report.log('warn', `${name}: ${leftOutIn(account)}`);
-    }
-    if (!isTunnelSaid && reader.counts.closedTunnels > 0) {
-      isTunnelSaid = true;
-      report.log('warn', `${name}: ${closedTunnelsIn(reader.counts)}`);
-    }
-    if (!isSnapSaid && isSnapped(reader.counts, SNAPPED_MIN)) {
-      isSnapSaid = true;
-      report.log('warn', `${name}: ${snappedIn(reader.counts)}`);
-    }
-    if (reader.counts.notIp > notIp) report.emit('packets_not_ip', reader.counts.notIp - notIp);
-    notIp = reader.counts.notIp;
-    if (reader.counts.duplicates > duplicates) {
-      if (duplicates === 0) report.log('info', `${name}: ${duplicatesIn(reader.counts)}`);
-      report.emit('packets_duplicate', reader.counts.duplicates - duplicates);
-      duplicates = reader.counts.duplicates;
-    }
+    watchFlaws();
     const dropped = socket.dropped();
     if (dropped === 0) return;
     report.emit('packets_dropped', dropped);
@@ -109,7 +77,6 @@ export const liveReading = (
       const step = drain();
       const nowMs = performance.now();
       watch(nowMs);
-      report.emit('packets_read', reader.counts.packets - counted);
       if (reader.counts.packets > counted && firstMs === 0) firstMs = nowMs;
       counted = reader.counts.packets;
       if (typeof step !== 'string') return step;

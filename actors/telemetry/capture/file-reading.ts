@@ -23,7 +23,7 @@ const batchOf = ({ count, bytes }: Batch): SourceBatch => ({
 });
 
 /** Summarises how many packets were read and why some were skipped. */
-export const accountOf = (counts: CaptureCounts): Account => {
+const accountOf = (counts: CaptureCounts): Account => {
   const { packets, notIp, unknown, unknownLink, encrypted, malformed } = counts;
   const why = reasonsOf([
     [unknown, `of link type ${unknownLink}, which is not known`],
@@ -68,11 +68,11 @@ const faultIn = (
 };
 
 /** Duplicates are not lost traffic, so they are not part of the account. */
-export const duplicatesIn = ({ duplicates, packets }: CaptureCounts): string =>
+const duplicatesIn = ({ duplicates, packets }: CaptureCounts): string =>
   `${duplicates} of ${packets} packets are duplicates and are skipped: ` +
   'the mirror port or the capture sees them at more than one place';
 
-export const closedTunnelsIn = ({ closedTunnels }: CaptureCounts): string =>
+const closedTunnelsIn = ({ closedTunnels }: CaptureCounts): string =>
   `${closedTunnels} tunnel packets from public addresses were not decapsulated; ` +
   'name their senders in tunnelsFrom to see what is inside';
 
@@ -80,18 +80,49 @@ export const closedTunnelsIn = ({ closedTunnels }: CaptureCounts): string =>
 const SNAP_BYTES_MIN = 1_280;
 
 /** Whether at least `min` packets have lost much of their payload to a snap length. */
-export const isSnapped = ({ snapped, longestBytes }: CaptureCounts, min: number): boolean =>
+const isSnapped = ({ snapped, longestBytes }: CaptureCounts, min: number): boolean =>
   snapped >= min && longestBytes < SNAP_BYTES_MIN;
 
-export const snappedIn = ({ snapped, packets, longestBytes }: CaptureCounts): string =>
+const snappedIn = ({ snapped, packets, longestBytes }: CaptureCounts): string =>
   `${snapped} of ${packets} packets are cut off after ${longestBytes} bytes, so exploits and DNS names beyond that are missed: ` +
   'let the capture (tcpdump -s 0) or the mirror keep whole packets';
 
+/** Returns a function that adds to the counters what has been read since its last call. */
+export const counting = (counts: CaptureCounts, to: Reporter): (() => void) => {
+  let before = { packets: 0, notIp: 0, duplicates: 0 };
+  return () => {
+    const { packets, notIp, duplicates } = counts;
+    to.emit('packets_read', packets - before.packets);
+    to.emit('packets_not_ip', notIp - before.notIp);
+    to.emit('packets_duplicate', duplicates - before.duplicates);
+    before = { packets, notIp, duplicates };
+  };
+};
+
+/** A warning is logged if none of this many packets was usable. */
+const USELESS_MIN = 1000;
+/** Fewer packets that are cut off may only be malformed. */
+const SNAPPED_MIN = 100;
+
+/** Returns a function that logs each flaw of a capture once. An interface or a pipe may never reach an end at which to do so. */
+export const watchingFlaws = (name: string, counts: CaptureCounts, to: Reporter): (() => void) => {
+  const said = new Set<string>();
+  const say = (flaw: string, level: 'warn' | 'info', text: string): void => {
+    if (!said.has(flaw)) to.log(level, `${name}: ${text}`);
+    said.add(flaw);
+  };
+  return () => {
+    const account = accountOf(counts);
+    if (account.read >= USELESS_MIN && account.read === account.leftOut)
+      say('useless', 'warn', leftOutIn(account));
+    if (counts.closedTunnels > 0) say('tunnels', 'warn', closedTunnelsIn(counts));
+    if (isSnapped(counts, SNAPPED_MIN)) say('snapped', 'warn', snappedIn(counts));
+    if (counts.duplicates > 0) say('duplicates', 'info', duplicatesIn(counts));
+  };
+};
+
 const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to: Reporter) => {
   const { packets, notIp, malformed, duplicates, closedTunnels, strayTimes } = counts;
-  to.emit('packets_read', packets);
-  to.emit('packets_not_ip', notIp);
-  to.emit('packets_duplicate', duplicates);
   if (account.fault !== undefined) to.log('warn', account.fault);
   else if (packets === 0) to.log('warn', `${file.path} holds no packet`);
   if (isWorthAWord(counts, account)) to.log('warn', `${file.path}: ${leftOutIn(account)}`);
@@ -126,6 +157,8 @@ export async function* captureSteps(
     tunnelsFrom,
     memory,
   );
+  const count = counting(reader.counts, report);
+  const watch = watchingFlaws(file.path, reader.counts, report);
   let head = new Uint8Array(0);
   for await (const chunk of opened.chunks()) {
     if (head.length < FOREIGN_BYTES) {
@@ -133,7 +166,10 @@ export async function* captureSteps(
     }
     for (const batch of reader.push(chunk)) yield { batch: batchOf(batch), fileEnd: false };
     if (reader.state() !== 'reading') break;
-    const begun = chunk === DUE ? reader.end().batch : undefined;
+    if (chunk !== DUE) continue;
+    count();
+    watch();
+    const begun = reader.end().batch;
     if (begun !== undefined) yield { batch: batchOf(begun), fileEnd: false };
   }
   const { batch, truncated } = reader.end();
@@ -142,6 +178,7 @@ export async function* captureSteps(
   if (damage !== undefined) report.emit('files_truncated', 1);
   if (damage !== undefined && fault !== damage) report.log('warn', `${file.path} ${damage}`);
   const account = { ...accountOf(reader.counts), fault: fault && `${file.path} ${fault}` };
+  count();
   sayCounts(file, reader.counts, account, report);
   const last = batch === undefined ? EMPTY : batchOf(batch);
   yield { batch: last, fileEnd: true, account, lastUs: reader.lastUs(), memory };

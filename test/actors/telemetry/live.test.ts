@@ -1,9 +1,11 @@
 /** A live source whose socket has frames waiting. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { captureSteps } from '#actors/telemetry/capture/file-reading.ts';
 import { config, type LiveConfig } from '#actors/telemetry/config.ts';
 import { liveReading } from '#actors/telemetry/live.ts';
-import { ethernet, ip4, udp } from '#test/kit/traffic/packets.ts';
+import { DUE } from '#actors/telemetry/pipe-delay.ts';
+import { ethernet, ip4, pcap, udp } from '#test/kit/traffic/packets.ts';
 
 const BATCH = 10;
 const LLDP = [...Array(12).fill(1), 0x88, 0xcc, ...Array(46).fill(0)];
@@ -65,4 +67,19 @@ test.each([
   const { reading, log } = listening(frames);
   for (let read = 0; read < frames.length; ) read += (await reading.next()).batch.count;
   expect(log).toEqual(said);
+});
+
+test('a pipe is counted and warned of while it runs, and no packet is counted twice', async () => {
+  const tunnel = ethernet(ip4('45.9.1.1', '10.0.0.2', 4, datagram(1)));
+  const chunks = async function* () {
+    yield* [pcap([LLDP, tunnel].map((frame) => ({ timeUs: 1e15, frame }))), DUE];
+  };
+  const pipe = { name: '-', path: '-', bytes: 0, modifiedMs: 0, isPipe: true };
+  const opened = { chunks, fault: vi.fn(), error: vi.fn(), close: vi.fn() };
+  const report = { emit: vi.fn(), log: vi.fn() };
+  for await (const _ of captureSteps(pipe, opened, 0, BATCH, [], report)) {
+    const counted = report.emit.mock.calls.filter(([, value]) => value > 0);
+    expect(counted.flat()).toEqual(['packets_read', 2, 'packets_not_ip', 1]);
+    expect(report.log).toHaveBeenCalledWith('warn', expect.stringContaining('tunnelsFrom'));
+  }
 });
