@@ -380,7 +380,8 @@ export const readDatagram = (
   const { bytes } = upper;
   headers.at = upper.at;
   headers.endAt = upper.at + bytes;
-  upperLayer(frame, end, out, base);
+  // Padding, a checksum and the trailer of a tap are no payload.
+  upperLayer(frame, Math.min(end, headers.endAt), out, base);
   if (upper.protocol === PROTOCOL.tcp && (upper.marks & PACKET_MARK.fragment) !== 0) {
     heedSplitHeader(tunnels.split, fragmentKey(frame, next, out, base), bytes);
   }

@@ -354,3 +354,9 @@ test.each([1, 1_000])('an empty capture among joined ones hides none, in chunks 
   const found = read(Buffer.concat([pcap([]), filled, pcap([]), filled, pcap([])]), size);
   expect(found).toMatchObject({ counts: { packets: 2, malformed: 0 }, truncated: false });
 });
+
+test('the trailer that a tap adds to a frame is no content of a ping', () => {
+  const ping = ethernet(ip4('10.0.0.1', '10.0.0.2', 1, icmp(8, 0, 32)));
+  const [batch] = captureReader(0, 1).push(pcap(one([...ping, ...Array(16).fill(7)])));
+  expect(PACKET.get.nameHash(recordsOf(batch!.bytes), 0)).toBe(0);
+});
