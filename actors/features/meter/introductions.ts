@@ -131,7 +131,8 @@ export const hearName = (
   const context = contextOf(question, client, timeUs);
   for (const field of [P.tcpSequence, P.tcpAcknowledgement]) {
     const network = view.getUint32(at + field, true);
-    if (network === CUT_OFF) heard.cutUs = timeUs;
+    // Large responses with keys or texts are fragmented on any network, and hide no address.
+    if (network === CUT_OFF && (question & QUESTION.unusual) === 0) heard.cutUs = timeUs;
     note(heard, network, kind);
     noteContext(heard, network, context);
   }

@@ -150,3 +150,9 @@ test.each([ME, '2001:db8:0:1::2'])(
     expect(isSharer(heard, words, 2e6)).toBe(true);
   },
 );
+
+test('a response without addresses that is cut off, as a fragmented TXT is, excuses no address', () => {
+  const { answer, call } = listen();
+  answer(1, CUT_OFF, QUESTION.unusual);
+  expect(call(60, SITE)).toBe(DOUBT.unnamed);
+});
