@@ -56,22 +56,25 @@ export const helloAt = (
     (isToolAt(view, at, Math.min(end, helloEnd)) ? DOUBT.tool : 0) |
     (helloEnd > end ? DOUBT.halfHello : 0);
   if (doubts !== 0) out.setUint32(base + PACKET.offset.doubts, doubts, true);
-  if (helloEnd > end) return CLUE.hello;
-  let next = extensionsAt(view, at, helloEnd);
+  // With post-quantum keys a hello is longer than a segment, but its server name is usually in the first.
+  const seenEnd = Math.min(end, helloEnd);
+  let next = extensionsAt(view, at, seenEnd);
   // Skip the length of the extensions. A hello without extensions has no server name either.
   next += 2;
   let isNameless = true;
   let isBlunt = true;
-  for (let i = 0; i < EXTENSIONS_MAX && next + 4 <= helloEnd; i += 1) {
+  for (let i = 0; i < EXTENSIONS_MAX && next + 4 <= seenEnd; i += 1) {
     const type = view.getUint16(next);
     if (type === SERVER_NAME) {
       isNameless = false;
       const nameEnd = Math.min(helloEnd, next + 4 + view.getUint16(next + 2));
+      if (nameEnd > end) break;
       out.setUint16(base + PACKET.offset.question, kindOfServer(view, next + 4, nameEnd), true);
     }
     if (type === PROTOCOLS) isBlunt = false;
     next += 4 + view.getUint16(next + 2);
   }
+  if (helloEnd > end) return CLUE.hello;
   if (isBlunt) out.setUint32(base + PACKET.offset.doubts, DOUBT.blunt | DOUBT.tool, true);
   return CLUE.hello | (isNameless ? CLUE.nameless : 0);
 };

@@ -152,3 +152,16 @@ test.each([
   putQuestion(view, 0, view.byteLength, record, 0);
   expect(PACKET.get.question(record, 0)).toBe(QUESTION.asked | kind);
 });
+
+test('a hello that goes on in another segment tells its server, if the whole name is there', () => {
+  const name = 'a.duckdns.org';
+  const extension = `${word(0)}${word(name.length + 5)}${word(name.length + 3)}\0${word(name.length)}${name}`;
+  const view = viewOf(`\x16\x03\x01${word(1_800)}${hello(0x1301).slice(5)}${extension}`);
+  const kinds = [0, 1].map((cut) => {
+    const record = recordsOf(new Uint8Array(PACKET.size));
+    const end = view.byteLength - cut;
+    putClues(view, 0, end, speechAt(view, 0, end), record, 0);
+    return PACKET.get.question(record, 0);
+  });
+  expect(kinds).toEqual([QUESTION.anybodys, 0]);
+});
