@@ -32,14 +32,18 @@ const BODY_BYTES = 96;
 const BODY_BYTES_MIN = 16;
 const BYTES_SHARE_MIN = 1 / 8;
 
-/** Whether a significant share of the body is not printable ASCII. */
+/** UTF-8 without control characters, whose last letter may be cut off. Latin-1 is left out, because programs turn bytes into it. */
+const TEXT =
+  /^(?:[\t\n\r -~]|[\xc4-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2})+(?:[\xc4-\xef][\x80-\xbf]?)?$/;
+
+/** Whether a significant share of the body is not printable ASCII, and it is not text in another script either. */
 const isBytes = (body: string): boolean => {
   let others = 0;
   for (let i = 0; i < body.length; i += 1) {
     const letter = body.charCodeAt(i);
     if (letter < 0x09 || (letter > 0x0d && letter < 0x20) || letter >= 0x7f) others += 1;
   }
-  return others > 0 && others >= BYTES_SHARE_MIN * body.length;
+  return others > 0 && others >= BYTES_SHARE_MIN * body.length && !TEXT.test(body);
 };
 
 /** Base64 or percent-encoded data, without word separators or meaningful field names. */

@@ -190,3 +190,13 @@ test('no bytes of strangers break what reads them', () => {
     { seed: SEED },
   );
 });
+
+test.each(['Температура в комнате. ', 'x室内温度二十度。'])(
+  '%s is text and not encoded data',
+  (words) => {
+    const text = Buffer.from(words.repeat(8)).toString('latin1');
+    const page = 'HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n\r\n';
+    expect([said(post(BROWSER, text)), said(page + text)]).toEqual([[], []]);
+    expect(said(post(BROWSER, text.slice(0, 22) + CODED))).toEqual(['sealed']);
+  },
+);
