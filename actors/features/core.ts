@@ -246,6 +246,8 @@ const endTimeline = (state: State, fx: Fx): void => {
   // Interfaces with different clocks take turns, and the flows of the one that is ahead go on.
   if (Math.abs(second - state.backSecond) > TURN_MAX_S) state.meter.confirmSetBack();
   state.backSecond = second;
+  // After a restart, traffic from before `watchedSecond` would be taken for a replay.
+  if (state.windows.isOfInterface) state.watchedSecond = Math.min(state.watchedSecond, second);
   handOut(state, finishedFlows(state), GOES_ON, fx);
 };
 

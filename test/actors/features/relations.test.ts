@@ -200,3 +200,14 @@ test('one I/O error does not cost the relations, and a lasting one does not prev
   expect((await failingOnce('readFileSync', folder, () => live(folder))).warnings).toEqual([]);
   expect((await shortOfFiles(folder, () => live(folder), 'EIO')).warnings).toHaveLength(1);
 });
+
+test('they outlive a restart after the clock was set back to before the start', async () => {
+  const folder = newFolder();
+  const first = await live(folder);
+  first.hear(1, 7_200);
+  for (let atS = 0; atS < 30; atS++) first.hear(2, atS);
+  first.stop();
+  const next = await live(folder);
+  next.hear(3, 60);
+  expect(next.pairs()).toBe(3);
+});
