@@ -88,6 +88,8 @@ const seenOf = ({ metadata, spec }: Body): Seen => ({
   managers: [],
   finalizers: [],
 });
+const byName = (bodies: readonly Body[]) =>
+  Object.fromEntries(bodies.map((one) => [one.metadata.name, one]));
 
 test('after each single write what is open before and after stays open, and what is denied stays denied', () => {
   let several = 0;
@@ -116,11 +118,7 @@ test('after each single write what is open before and after stays open, and what
             };
             expect(at.filter(isWrong)).toEqual([]);
           }
-          // A base object that these steps have just created is deleted only after the objects are next read from the cluster.
-          if (next.length === 0) standing = [];
-          expect(standing.map((one) => one.metadata.name).sort()).toEqual(
-            next.map((one) => one.metadata.name).sort(),
-          );
+          expect(byName(standing)).toEqual(byName(next));
         }
       }
     }),
