@@ -34,7 +34,8 @@ const sshdSockets = (root: string): ReadonlyMap<string, boolean> => {
     if (!/^\d+$/.test(pid)) continue;
     const title = titleOf(root, pid);
     if (!/^sshd(?:-session|-auth)?: /.test(title)) continue;
-    const isSession = /^sshd(?:-session)?: \S+@\S+/.test(title);
+    // Before a login, titles have a tag such as `[priv]`. An `@` shows nothing: a tunnel's title has none, and a user's name may have one.
+    const isSession = /^sshd(?:-session)?: [^\s[]+$/.test(title);
     for (const inode of socketsOf(root, pid) ?? []) {
       found.set(inode, isSession || found.get(inode) === true);
     }

@@ -73,6 +73,18 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
     expect(await look()).toMatchObject({ admins: [ADMIN] });
   });
 
+  test.each([
+    ['sshd: admin', [ADMIN]],
+    ['sshd-session: admin', [ADMIN]],
+    ['sshd: ada@example.org@pts/0,pts/1', [ADMIN]],
+    ['sshd: ada@example.org [priv]', []],
+    ['sshd-session: ada@example.org [pam]', []],
+    ['sshd: [accepted]', []],
+  ])('a tunnel is a session, and a login attempt is none: %s', async (title, admins) => {
+    runs(71, title, 4711);
+    expect(await looking()()).toMatchObject({ admins });
+  });
+
   test('the sockets of a flooded host do not keep the agent from its policies', async () => {
     const socket = (_: unknown, k: number): string => {
       const peer = (0x0100_0050 + (k << 8)).toString(16).toUpperCase().padStart(8, '0');
