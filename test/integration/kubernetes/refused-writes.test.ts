@@ -321,3 +321,30 @@ test.each([
     reason: expect.stringMatching(/mutating/),
   });
 });
+
+describe.each([
+  [429, 'too-busy'],
+  [504, 'timed-out'],
+])('while the list of pods is answered with %i', (status, code) => {
+  beforeEach(async () => {
+    let atMs = now();
+    backend = world.backend({ now: () => atMs });
+    await backend.restore([ended, kept], atMs);
+    atMs += 30_000;
+    world.api.before = ({ resource }) =>
+      resource === 'pods' ? { status, retryAfterS: 0 } : undefined;
+  });
+
+  test('a policy ends, and none begins', async () => {
+    const outcomes = await backend.change([blocked(LATER)], [ended.id], now());
+    expect(denied()).toEqual([KEPT]);
+    expect(codes(outcomes)).toEqual([code, 'applied']);
+  });
+
+  test("ours gives way to somebody else's NetworkPolicy", async () => {
+    const closed = stranger({ podSelector: {}, policyTypes: ['Ingress'] });
+    world.api.policies.put('web', 'default-deny', closed, 'kubectl');
+    await reconcile(backend, [ended, kept], now);
+    expect(denied()).toEqual([ENDED, KEPT, REFUSED, LATER]);
+  });
+});

@@ -135,6 +135,10 @@ const pruneIn = async (held: Held, api: PolicyApi, namespace: string): Promise<P
   return { fault: fault !== undefined && isRefusal(fault) ? await attempt(true) : fault, lacking };
 };
 
+/** A busy server may fail to list all pods and still take the small calls that end a policy. */
+const mayPruneAfter = ({ groundFault }: Held, fault: Fault): boolean =>
+  isRefusal(fault) || fault === groundFault;
+
 /** Takes out what is not wanted any more, and adds nothing. A namespace that refuses does not keep policies in force in the others. */
 const prune = async (
   held: Held,
@@ -216,7 +220,7 @@ const bring = async (
   // What the server refuses must neither keep ended policies in force, nor make those fail that are in force.
   const pruned = await prune(
     held,
-    [...troubles].flatMap(([one, fault]) => (isRefusal(fault) ? one : [])),
+    [...troubles].flatMap(([one, fault]) => (mayPruneAfter(held, fault) ? one : [])),
   );
   const isPruned = (namespace: string): boolean =>
     pruned.has(namespace) && pruned.get(namespace)!.fault === undefined;
@@ -297,7 +301,7 @@ const inspect = async (held: Held, atMs: number): Promise<Result<Inspection, Fau
   // A failed policy may be in force in some namespaces, and its expiry there is not somebody else's change.
   if (forgetOwed(held, atMs)) await prune(held);
   const found = await census(held);
-  if (found.ok || !isRefusal(found.error)) return found;
+  if (found.ok || !mayPruneAfter(held, found.error)) return found;
   const lacking = new Set([...(await prune(held)).values()].flatMap((one) => [...one.lacking]));
   const acknowledged = [...held.wishes.keys()].filter((id) => !held.owed.has(id));
   const ids = new Set(acknowledged.filter((id) => !lacking.has(id)));

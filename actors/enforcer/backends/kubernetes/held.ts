@@ -39,6 +39,8 @@ export type Held = {
   link: { readonly connection: Connection; readonly api: PolicyApi } | undefined;
   /** The cached result of the last check of what the cluster can enforce. */
   ground: { readonly seen: Ground; readonly atMs: number } | undefined;
+  /** Why that check failed when it was last made. */
+  groundFault?: Fault | undefined;
   /** The namespaces in which a write has succeeded, which removes the objects of an earlier configuration. */
   readonly writtenIn: Set<string>;
   /** Why the last write could not even take out what has ended. */
@@ -77,6 +79,7 @@ export const ground = async (
   }
   const found = await surveyGround(connection, asked);
   if (found.ok) held.ground = { seen: found.value, atMs };
+  held.groundFault = found.ok ? undefined : found.error;
   return found;
 };
 
