@@ -138,7 +138,7 @@ const judgeNext = (state: State, fx: Fx, atMs: number): void => {
     fetchedBatches.shift();
     unsavedPolicies.push(policies);
     const batch = judgeAll(state, verifications, fx, atMs);
-    honourMissed(state, verifications, batch, atMs);
+    honourAllowances(state, verifications, batch, atMs);
     const superseded = supersededIn(batch.remove, verifications);
     followTrace(trace, fx, () =>
       fx.io('enforce', {
@@ -154,16 +154,17 @@ const judgeNext = (state: State, fx: Fx, atMs: number): void => {
 };
 
 /**
- * An allowance ends older blocks for good. One that expired or was deleted before this agent read it never comes into force here, but
- * must end the same blocks as at the agents that read it in time.
+ * An allowance ends older blocks for good. They end in its own batch, so that none is written beside it and no crash can save it alone.
+ * One that expired or was deleted before this agent read it never comes into force here, but must
+ * end the same blocks as at the agents that read it in time.
  */
-const honourMissed = (
+const honourAllowances = (
   state: State,
   verifications: Verifications,
   batch: GrowingBatch,
   atMs: number,
 ): void => {
-  const missed = verifications.flatMap((one): Allowance[] => {
+  const allowed = verifications.flatMap((one): Allowance[] => {
     if (!one.ok || one.value.rule?.action !== 'allow') return [];
     const { id, rule, height, expiresMs } = one.value;
     // Such an allowance might never have come into force here, even in time.
@@ -172,7 +173,8 @@ const honourMissed = (
     const isOver = expiresMs <= atMs || state.registry.entries.get(id)?.rule.action === 'remove';
     return isOver ? [{ id, rule, height }] : [];
   });
-  const ended = missed.length === 0 ? undefined : endProhibited(state, atMs, missed);
+  for (const entry of batch.apply.values()) if (entry.rule.action === 'allow') allowed.push(entry);
+  const ended = allowed.length === 0 ? undefined : endProhibited(state, atMs, allowed);
   for (const entry of ended?.remove ?? []) {
     batch.apply.delete(entry.id);
     batch.remove.push(entry);

@@ -4,6 +4,7 @@ import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import type { PolicyRule } from '#proto/policy.ts';
 import { chainOf } from '#test/kit/chain/chain.ts';
 import { policyTx } from '#test/kit/chain/messages.ts';
+import { agentIn } from '../../../integration/firewall/agent.ts';
 import { agentHome, viewsOf } from '../agents.ts';
 import { committedPolicy, genesis, provenBlock, updateOf } from '../policies.ts';
 
@@ -125,3 +126,28 @@ test.each(['expired', 'was deleted'])(
     expect(await statusOf(await home.begin())).toMatchObject(expected);
   },
 );
+
+test('a block that is read together with a later allowance never comes into force', async () => {
+  const { block, allow } = ordering();
+  const agent = await home.begin();
+  await agent.receive(updateOf(block('before', host)), updateOf(allow('free', host)));
+  expect(await viewsOf(agent, ['before'])).toMatchObject([{ status: 'removed', appliedAtMs: 0 }]);
+  expect(agent.acks()).toEqual(['applied', 'failed allowed']);
+});
+
+test('a block stays ended if the agent dies right after saving the allowance and restarts after its end', async () => {
+  const { block, allow } = ordering();
+  const [before, free] = [block('before', host), allow('free', host, 2)];
+  let saves = 0;
+  const agent = await agentIn({
+    ...{ dataDir: home.path, genesis, keyFile: `${home.path}/agent.pem`, netns: '' },
+    now: () => home.nowMs,
+    settings: { backend: 'noop' },
+    diesBefore: ({ command }) => (command === 'save' ? saves++ : saves) === 2,
+  });
+  await agent.receive(updateOf(before));
+  await expect(agent.receive(updateOf(free))).rejects.toThrow('dead');
+  await agent.close();
+  home.nowMs = free.state.expiresMs;
+  expect(await statusOf(await home.begin())).toMatchObject({ before: 'removed' });
+});
