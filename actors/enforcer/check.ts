@@ -5,6 +5,7 @@ import {
   type TopologyView,
   type TopologyWarn,
 } from '#runtime/topology/view.ts';
+import { filtersHost } from './backends/backend.ts';
 import type { EnforcerConfig } from './config.ts';
 import { parseFailsafe } from './guardrails/failsafe-ports.ts';
 
@@ -19,15 +20,12 @@ const sourcesOf = (topology: TopologyView): readonly Source[] =>
 const portsOfRouters = (topology: TopologyView): readonly number[] =>
   sourcesOf(topology).flatMap(({ kind, port }) => (kind === 'netflow' && port ? [port] : []));
 
-/** Backends that filter what this host itself receives. */
-const ON_THIS_HOST: readonly EnforcerConfig['backend'][] = ['nftables', 'iptables'];
-
 /** No policy may cut off the routers whose flows the node reads. */
 export const check: TopologyCheck = (topology) => {
   const ports = portsOfRouters(topology);
   return actorsOf(topology, 'enforcer').flatMap(({ path, config }) => {
     const { backend, failsafePorts } = config as EnforcerConfig;
-    if (!ON_THIS_HOST.includes(backend)) return [];
+    if (!filtersHost(backend)) return [];
     const open = failsafePorts.flatMap((text) => parseFailsafe(text) ?? []);
     const isOpen = (port: number): boolean =>
       open.some(({ protocol, from, to }) => protocol === 'udp' && from <= port && port <= to);

@@ -7,7 +7,7 @@ import { crypto, readPrivateKey } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';
 import { genesisCommittee } from '#proto/genesis.ts';
 import type { Io, IoAdapter, IoPort } from '#runtime/actor.ts';
-import type { Backend, Brake, Fault } from './backends/backend.ts';
+import { type Backend, type Brake, type Fault, filtersHost } from './backends/backend.ts';
 import { backendOf } from './backends/choice.ts';
 import { changeSuspended, reconcile, restore, suspend } from './backends/reconciliation.ts';
 import { brakeCommands, brakeReader } from './brake/commands.ts';
@@ -32,8 +32,7 @@ const surveys = (
   });
   let last: HostNetwork = { ...NO_HOST, unseen: '' };
   return async () => {
-    // noop cuts nothing off, and kubernetes protects pods, not the host that it runs on.
-    if (config.backend === 'noop' || config.backend === 'kubernetes') {
+    if (!filtersHost(config.backend)) {
       return { ...NO_HOST, limitations: backend.limitations() };
     }
     const found = await survey();

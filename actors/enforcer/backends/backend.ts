@@ -5,6 +5,10 @@ import type { Entry } from '../policies/registry.ts';
 export const BACKENDS = ['noop', 'nftables', 'iptables', 'kubernetes'] as const;
 export type BackendName = (typeof BACKENDS)[number];
 
+/** Whether a backend filters the traffic of the agent's own host. noop cuts nothing off, and kubernetes protects pods. */
+export const filtersHost = (name: BackendName): boolean =>
+  name === 'nftables' || name === 'iptables';
+
 /** Why a backend cannot do what it should; the acknowledgement carries the code. */
 export type FaultCode =
   /** The program is not on the PATH. */

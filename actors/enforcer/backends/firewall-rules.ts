@@ -51,8 +51,8 @@ const PROTOCOLS: ReadonlyMap<string, number> = new Map([
 ]);
 const ICMP = 1;
 const ICMPV6 = 58;
-const TCP = 6;
-const UDP = 17;
+export const TCP = 6;
+export const UDP = 17;
 export const WITH_PORTS: ReadonlySet<number> = new Set([TCP, UDP, 33, 132, 136]);
 const EVERY_PROTOCOL: ReadonlySet<string> = new Set(['any', 'all', '*']);
 const PROTOCOL_MAX = 255;

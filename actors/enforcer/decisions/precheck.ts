@@ -5,7 +5,7 @@
 import type { Genesis } from '#proto/genesis.ts';
 import { checkGuardrails, type GuardrailCode, type PolicyRule } from '#proto/policy.ts';
 import { err, ok, type Result, unreachable } from '#proto/result.ts';
-import { firewallRulesOf } from '../backends/firewall-rules.ts';
+import { firewallRulesOf, protocolsOf, TCP, UDP } from '../backends/firewall-rules.ts';
 import type { EnforcerConfig } from '../config.ts';
 import { parseFailsafe } from '../guardrails/failsafe-ports.ts';
 import { agentLimits } from '../guardrails/never-block.ts';
@@ -91,10 +91,12 @@ export const objectionTo = (
 /** Failsafe ports that the rule names or covers: they stay open on the agent's host. */
 export const stayingOpen = (rule: PolicyRule, { config }: AgentSettings): readonly string[] => {
   const { ports, protocols } = rule.target;
-  const named = (protocols ?? []).map((one) => one.toLowerCase());
+  const numbers = protocolsOf(protocols ?? []);
+  const named = numbers.ok ? numbers.value : [];
   return config.failsafePorts.filter((text) => {
     const one = parseFailsafe(text);
-    if (one === undefined || (named.length > 0 && !named.includes(one.protocol))) return false;
+    if (one === undefined) return false;
+    if (named.length > 0 && !named.includes(one.protocol === 'tcp' ? TCP : UDP)) return false;
     return (ports ?? []).some((port) => {
       const { from, to } = typeof port === 'number' ? { from: port, to: port } : port;
       return from <= one.to && to >= one.from;

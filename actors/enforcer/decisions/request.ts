@@ -5,6 +5,7 @@ import { readDuration } from '#runtime/cli/arguments.ts';
 import { type CliIo, EXIT, failure } from '#runtime/cli/command.ts';
 import { withDeadline } from '#runtime/thread/port.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
+import { filtersHost } from '../backends/backend.ts';
 import { config } from '../config.ts';
 import { surveyor } from '../guardrails/host-survey.ts';
 import { type HostNetwork, NO_HOST } from '../guardrails/protected-addresses.ts';
@@ -81,10 +82,10 @@ const agentsOf = (topology: TopologyView): readonly AgentSettings[] =>
     config: config.parse(one.config),
   }));
 
-/** Surveys the host as its agent would. Returns NO_HOST if this node has no agent with a backend other than noop. */
+/** Surveys the host as its agent would. Returns NO_HOST if no agent of this node filters the host's traffic. */
 const hostNetworkHere = async (agents: readonly AgentSettings[]): Promise<HostNetwork> => {
   const sshConnection = process.env.SSH_CONNECTION ?? '';
-  const real = agents.find((one) => one.config.backend !== 'noop');
+  const real = agents.find((one) => filtersHost(one.config.backend));
   if (real === undefined) return NO_HOST;
   const { netns } = real.config;
   const found = await surveyor({ netns, sshConnection, now: Date.now })();

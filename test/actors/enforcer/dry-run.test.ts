@@ -163,3 +163,19 @@ test('a removal lists what would still block the address', async () => {
   const { last } = await dry(`delete ${ADDRESS}`, { json: true });
   expect(JSON.parse(last)).toMatchObject({ dryRun: true, stillInForce: [{ policyId: 'network' }] });
 });
+
+test('the protections of this host do not refuse an order for an agent that protects pods', async () => {
+  vi.stubEnv('SSH_CONNECTION', `${ADDRESS} 40000 192.0.2.1 22`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const kubernetes = { namespaces: ['web'], clusterNetworks: ['10.244.0.0/16'] };
+  const { dry } = site({ backend: 'kubernetes', kubernetes });
+  expect((await dry(`add --block ${ADDRESS}`)).last).toBe('1 would be signed and published');
+});
+
+test('a failsafe port is said to stay open however its protocol is written', async () => {
+  const { dry } = site();
+  for (const protocol of ['TCP', '6', 'any', 'udp']) {
+    const { said } = await dry(`add --block ${ADDRESS} --ports 22 --protocol ${protocol}`);
+    expect(said.includes('tcp/22 stays open'), protocol).toBe(protocol !== 'udp');
+  }
+});
