@@ -156,7 +156,8 @@ export const enter = (
   const producer = producerOf(message);
   const own = item.place !== null;
   const quota = chain.quotas.get(producer) ?? 0;
-  const pace = own ? mayEnter(state.pace, producer, quota, atMs) : 'yes';
+  const overdueTsMs = own && isOverdue(state, chain, item.tsMs, atMs) ? item.tsMs : undefined;
+  const pace = own ? mayEnter(state.pace, producer, quota, atMs, overdueTsMs) : 'yes';
   if (pace !== 'yes') return pace === 'quota' ? 'quota' : 'room';
   const tx = transactionOf(item);
   const txId = txIdBytes(tx, state.crypto);
@@ -170,10 +171,10 @@ export const enter = (
     admittedMs: atMs,
     place: item.place,
   };
-  const admission = admit(state.pool, candidate, own && isOverdue(state, chain, item.tsMs, atMs));
+  const admission = admit(state.pool, candidate, overdueTsMs !== undefined);
   switch (admission.outcome) {
     case 'full':
-      if (own) giveBack(state.pace, producer);
+      if (own) giveBack(state.pace, producer, overdueTsMs);
       return 'room';
     case 'present': {
       const { entry } = admission;

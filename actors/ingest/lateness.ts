@@ -118,3 +118,12 @@ export const look = ({ lateness, pool, chain }: State, atMs: number): void => {
   lateness.latestMs = lateness.isBehind || isStuck ? oldestMs + skewMs - ROOM_MS : 0;
   if (!lateness.isBehind && lateness.headMs >= atMs - skewMs) lateness.admitted = 0;
 };
+
+/**
+ * The latest header time for the next block, or 0 for any. An empty block does not move on a clock that has stood still. After a crash
+ * the validators may finish their last block before the bus is back, and that would outdate all messages that wait there.
+ */
+export const latestOf = ({ lateness, pool, chain }: State, atMs: number): number => {
+  const hasStood = chain !== undefined && lateness.headMs < atMs - skewOf(chain);
+  return hasStood && pool.byTx.size === 0 ? lateness.headMs : lateness.latestMs;
+};

@@ -11,7 +11,7 @@ import { BLOCK_TX_MAX, encodeTransactions } from '#proto/consensus/transaction.t
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
 import { bury, type Fault, finish, finishKnown } from './admission.ts';
 import { askForOrders, isCommitted } from './committed-orders.ts';
-import { look, oldestOf } from './lateness.ts';
+import { latestOf, look, oldestOf } from './lateness.ts';
 import { best, type Entry, expire, remove } from './mempool.ts';
 import { forgetContent, forgetNonces } from './nonces.ts';
 import { reportUncommitted } from './reports.ts';
@@ -122,7 +122,7 @@ export const tellOthers = (state: State, fx: Fx, atMs: number): void => {
     if (own) state.unforwarded.push({ txId: hex(txId), admittedMs: atMs });
   }
   const { told } = state;
-  const next = { count: state.pool.byTx.size, latestMs: state.lateness.latestMs };
+  const next = { count: state.pool.byTx.size, latestMs: latestOf(state, atMs) };
   if (next.count === told.count && next.latestMs === told.latestMs && fresh.length === 0) return;
   state.told = next;
   fx.tell(replica, { kind: 'pending', ...next });

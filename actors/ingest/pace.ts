@@ -23,12 +23,20 @@ export const pace = (perSecond: number): Pace => ({
   counts: new Map(),
 });
 
-/** Charges one admission to both limits. If either is exhausted, returns its name and charges neither. */
+const accountOf = (producer: string, overdueTsMs: number | undefined): string =>
+  overdueTsMs === undefined ? producer : `${producer}@${minuteOf(overdueTsMs)}`;
+
+/**
+ * Charges one admission to both limits. If either is exhausted, returns its name and charges neither. `overdueTsMs` is the timestamp of
+ * an overdue message. After a restart those of many minutes come at once, and would grow too old if they were held back. So each counts
+ * only against the quota of its own minute, and `lateMax` bounds their number.
+ */
 export const mayEnter = (
   one: Pace,
   producer: string,
   quotaPerMinute: number,
   atMs: number,
+  overdueTsMs?: number,
 ): 'yes' | 'rate' | 'quota' => {
   const elapsedMs = Math.max(0, atMs - one.refilledMs);
   one.tokens = Math.min(one.perSecond, one.tokens + (elapsedMs * one.perSecond) / SECOND_MS);
@@ -38,16 +46,20 @@ export const mayEnter = (
     one.minute = minute;
     one.counts.clear();
   }
-  const used = one.counts.get(producer) ?? 0;
+  const account = accountOf(producer, overdueTsMs);
+  const used = one.counts.get(account) ?? 0;
   if (used >= quotaPerMinute) return 'quota';
-  if (one.tokens < 1) return 'rate';
-  one.tokens -= 1;
-  one.counts.set(producer, used + 1);
+  if (overdueTsMs === undefined) {
+    if (one.tokens < 1) return 'rate';
+    one.tokens -= 1;
+  }
+  one.counts.set(account, used + 1);
   return 'yes';
 };
 
 /** Gives back what `mayEnter` has taken, for a message that found no room. */
-export const giveBack = (one: Pace, producer: string): void => {
-  one.tokens += 1;
-  one.counts.set(producer, Math.max(0, (one.counts.get(producer) ?? 1) - 1));
+export const giveBack = (one: Pace, producer: string, overdueTsMs?: number): void => {
+  const account = accountOf(producer, overdueTsMs);
+  if (overdueTsMs === undefined) one.tokens += 1;
+  one.counts.set(account, Math.max(0, (one.counts.get(account) ?? 1) - 1));
 };

@@ -90,8 +90,12 @@ test('what was admitted during hours without a quorum is agreed on when it is ba
 });
 
 /** Restarts ingest on the same bus. No offset was committed, so it reads from the beginning. */
-const restarted = (node: Node, settings: Parameters<typeof ingestHost>[0] = {}): Node => {
-  const ingest = ingestHost(settings, genesis);
+const restarted = (
+  node: Node,
+  settings: Parameters<typeof ingestHost>[0] = {},
+  rules = genesis,
+): Node => {
+  const ingest = ingestHost(settings, rules);
   ingest.advance(node.ingest.driver.nowMs - ingest.driver.nowMs);
   ingest.bus.topics.set(TOPICS.anomalies, recordsIn(node.ingest.bus, TOPICS.anomalies));
   ingest.redeliver(TOPICS.anomalies, 0);
@@ -105,6 +109,55 @@ test('nothing is lost by a restart before the quorum is back', async () => {
   for (let blocks = 0; node.ingest.take().length > 0 && blocks < 100; blocks += 1) agree(node);
   expect(numbers.filter((n) => stands(node, n) !== true)).toEqual([]);
   expect(letters(node.ingest)).toEqual([]);
+  node.executor.close();
+});
+
+const withQuota = (quotaPerMinute: number): typeof genesis => ({
+  ...genesis,
+  producers: genesis.producers.map((one) => ({ ...one, quotaPerMinute })),
+});
+
+test.for([
+  ['the rate of admission', 1, 1000],
+  ['the quota of a minute', 1000, 2],
+] as const)(
+  'messages that are read again after a restart are not lost to %s',
+  async ([, admissionsPerSecondMax, quota]) => {
+    const before = await start();
+    const waiting = numbers.slice(0, 12);
+    for (const n of waiting) {
+      before.ingest.message(message(before, n));
+      before.ingest.advance(MINUTE_MS);
+    }
+    before.ingest.advance(10 * MINUTE_MS);
+    const node = restarted(before, { admissionsPerSecondMax }, withQuota(quota));
+    node.ingest.message(policyTx({}, { tsMs: node.ingest.driver.nowMs }));
+    for (const _ of waiting) agree(node);
+    expect(letters(node.ingest)).toEqual([]);
+    expect(waiting.filter((n) => stands(node, n) !== true)).toEqual([]);
+    node.executor.close();
+  },
+);
+
+test('late messages are still bound by the quota of the minute in which they were sent', async () => {
+  const before = await start();
+  for (const n of numbers) before.ingest.message(message(before, n));
+  before.ingest.advance(10 * MINUTE_MS);
+  expect(restarted(before, {}, withQuota(2)).ingest.take()).toHaveLength(2);
+  before.executor.close();
+});
+
+test('an empty block after a restart does not outdate the messages that the bus has not delivered yet', async () => {
+  const node = await start();
+  const { ingest } = node;
+  const [value, timestampMs] = [message(node, 1).bytes, ingest.driver.nowMs];
+  ingest.advance(10 * MINUTE_MS);
+  agree(node);
+  appendTo(ingest.bus, TOPICS.anomalies, { key: 'k', value, headers: {}, timestampMs });
+  ingest.redeliver(TOPICS.anomalies, 0);
+  expect([agree(node), letters(ingest)]).toEqual([1, []]);
+  ingest.message(message(node, 2));
+  expect(agree(node)).toBe(1);
   node.executor.close();
 });
 
