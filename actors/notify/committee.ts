@@ -98,21 +98,26 @@ const makeRoom = (state: State): void => {
   }
 };
 
+/** The height at which f+1 validators have committed the detection, if they have. */
+const agreedHeight = (state: State, { committedBy }: Detection): string | undefined => {
+  const needed = believersNeeded(state);
+  const heights = committedBy.map((word) => word.split(':', 1)[0]!);
+  return heights.find((one) => heights.filter((other) => other === one).length >= needed);
+};
+
 const judge = (state: State, id: string, detection: Detection, atMs: number): void => {
   keep(state, 'detections', id, detection);
   if (detection.heardMs === 0) state.unheard.add(id);
   else state.unheard.delete(id);
   makeRoom(state);
-  if (detection.heardMs === 0 || detection.isSettled) return;
-  const needed = believersNeeded(state);
-  const heights = detection.committedBy.map((word) => word.split(':', 1)[0]!);
-  const height = heights.find((one) => heights.filter((other) => other === one).length >= needed);
+  if (detection.heardMs === 0) return;
+  const height = agreedHeight(state, detection);
   if (height !== undefined) {
     detection.isSettled = true;
     state.committedMs = atMs;
     settle(state, NO_QUORUM, 'the validators commit again', atMs);
     tellIncident(state, height, detection, atMs);
-  } else if (detection.rejectedBy.length >= needed) detection.isSettled = true;
+  } else if (detection.rejectedBy.length >= believersNeeded(state)) detection.isSettled = true;
 };
 
 const detectionOf = ({ kept }: State, id: string): Detection =>
@@ -152,7 +157,9 @@ export const committed = (
     const detection = detectionOf(state, id);
     // An honest validator names one height; a faulty one must not make the list grow.
     const hasSpoken = detection.committedBy.some((word) => word.endsWith(`:${validator}`));
-    if (detection.isSettled || hasSpoken) continue;
+    // A rejection is not final: the signer sends a detection that came too late again, under the same id.
+    const isTold = detection.isSettled && agreedHeight(state, detection) !== undefined;
+    if (isTold || hasSpoken) continue;
     detection.committedBy = [...detection.committedBy, `${height}:${validator}`];
     judge(state, id, detection, atMs);
   }

@@ -1,6 +1,6 @@
 /** Notifications despite false messages, floods, restarts and clock changes. */
 import { expect, test } from 'vitest';
-import { committed, detected } from '#actors/notify/committee.ts';
+import { committed, detected, validated } from '#actors/notify/committee.ts';
 import { raise } from '#actors/notify/matters.ts';
 import { newKept, type State } from '#actors/notify/state.ts';
 import { decodeAnomaly, encodeAnomaly } from '#proto/wire/anomaly.ts';
@@ -321,3 +321,19 @@ test.for([false, true])(
     expect([state.kept.agents.size, ...names]).toEqual([10_000, 'retired', 'edge-1', 'edge-2']);
   },
 );
+
+test('a detection that is committed after a copy of it was rejected is reported once', () => {
+  const { state, hear, commit, pass, sent } = notifier();
+  const scan = detection(9);
+  hear('anomalies', scan.value);
+  for (const validator of ['v1', 'v2']) validated(state, scan.id, false, validator, state.latestMs);
+  pass(5 * MINUTE_MS);
+  expect(sent).toEqual([]);
+  commit(scan);
+  pass(MINUTE_MS);
+  const { committedMs } = state;
+  hear('commits', commitBy(2, [scan.id]));
+  pass(MINUTE_MS);
+  expect(sent).toMatchObject([{ kind: 'incident', change: 'new' }]);
+  expect(state.committedMs).toBe(committedMs);
+});
