@@ -189,6 +189,8 @@ const read = (state: State, result: Answered<typeof executor, 'read'>, fx: Fx): 
 };
 
 const projected = (state: State, message: Extract<Self, { kind: 'projected' }>, fx: Fx): void => {
+  // The executor answers a read at a damaged block with no blocks, after the whole wait. That says nothing about the height of SQL.
+  if (message.height === 0) return readNext(state, fx);
   fx.emit('blocks', message.height - state.height);
   fx.emit('project_seconds', message.seconds);
   state.height = message.height;

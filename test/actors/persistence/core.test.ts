@@ -75,6 +75,16 @@ test('an answer without a new block is asked for again', () => {
   expect(readsIn(one.tell(read(0)))).toHaveLength(1);
 });
 
+test('the projector waits at a block that the chain does not serve, and does not begin again', () => {
+  const one = projector();
+  one.tell(opened(0));
+  one.tell(read(9));
+  one.tell(projected(6));
+  one.tell(read(9));
+  expect(readsIn(one.tell(projected(0)))[0]?.message).toMatchObject({ fromHeight: 7 });
+  expect(statusOf(one)).toEqual({ height: 6, lag: 3, connected: true });
+});
+
 test('the newest block of SQL is compared with the chain once more after a start', () => {
   const one = projector();
   expect(readsIn(one.tell(opened(7)))[0]?.message).toMatchObject({ fromHeight: 7 });
