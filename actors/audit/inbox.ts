@@ -62,6 +62,7 @@ const letterIn = (
   name: string,
   nowMs: number,
   isRetried: IsRetried,
+  hasEnded = false,
 ): Letter | undefined => {
   let value: unknown;
   try {
@@ -76,8 +77,11 @@ const letterIn = (
   if (!parsed.success)
     return { name, deed: { ...UNREADABLE, atMs: nowMs, target: name, request: name } };
   const { id, outcome, reason, pid, born, ...about } = parsed.data;
-  const isCutOff = outcome === 'begun' && !isAlive(pid, born);
-  if (outcome === 'begun' && !isCutOff) return undefined;
+  const isCutOff = outcome === 'begun';
+  if (isCutOff && !hasEnded) {
+    // The command may have written its outcome and ended since the file was read.
+    return isAlive(pid, born) ? undefined : letterIn(inbox, name, nowMs, isRetried, true);
+  }
   const end = isCutOff
     ? ({ outcome: 'failed', reason: CUT_OFF } as const)
     : ({ outcome: outcome === 'done' ? 'done' : 'failed', reason } as const);

@@ -17,6 +17,8 @@ import { signedLine } from './signed-line.ts';
 const DISPLACED =
   'another program has changed or removed the newest file of the audit log: the log continues in a new file, and audit verify says whether entries are missing';
 
+const UNREADABLE = 'the oldest file of the audit log cannot be read, so it is deleted later';
+
 const keyFile = (dataDir: string, key: string): string =>
   isAbsolute(key) ? key : join(dataDir, 'keys', key);
 
@@ -31,6 +33,13 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
       throw new Error('the mailbox of audit has no room for its own result');
   };
   const inbox = openInbox(port.dataDir, port.now);
+  let oldFault = '';
+  // The entries are on disk, and old files can be deleted after a later write. A restart would only meet the same file again.
+  const keepOld = (fault: unknown): undefined => {
+    const detail = String(fault);
+    if (!isShortage(fault) && detail !== oldFault) port.log('warn', UNREADABLE, { detail });
+    oldFault = detail;
+  };
   const ownKey = hex(keys.publicKey);
   let roles: RoleBook['roles'] | undefined;
   const isOthers = (key: string): boolean => {
@@ -65,11 +74,7 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
         }
         const { node, seq, at } = entries.at(-1)!;
         const head = signedLine('audit.head.v1', { node, seq, hash: log.hash(), at }, keys);
-        const surplus = await log.surplus().catch((fault: unknown) => {
-          // The entries are on disk, and old files can be deleted after a later write.
-          if (!isShortage(fault)) throw fault;
-          return undefined;
-        });
+        const surplus = await log.surplus().catch(keepOld);
         deliver({ kind: 'written', surplus, head });
       },
       forget: ({ upToSeq }) => log.forget(upToSeq),

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isShortage } from '#native/shortage.ts';
+import { partsOf } from './entry.ts';
 import type { Letter } from './inbox.ts';
 import { newest } from './reading.ts';
 
@@ -18,10 +19,32 @@ export type Inbox = {
   readonly discard: (names: readonly string[]) => Promise<void>;
 };
 
+/** The request id of each recent entry of a command. */
+const recentRequests = async (folder: string): Promise<readonly string[]> => {
+  try {
+    const entries = await newest(folder, { ...EVERYTHING, via: 'command', limit: RECENT_MAX });
+    return entries.map(({ request }) => request);
+  } catch (fault) {
+    if (isShortage(fault)) throw fault;
+    // A file of the log may stay unreadable, and a duplicate is better than a missing entry.
+    return [];
+  }
+};
+
+/** What the log still lacks of a command, if anything. A crash may come between the entries of a long one. */
+const restOf = (letter: Letter, written: readonly string[]): Letter | undefined => {
+  const { name, deed } = letter;
+  const count = written.filter((request) => request === deed.request).length;
+  if (count === 0) return letter;
+  const targets = partsOf(deed).map(({ target }) => target);
+  if (count >= targets.length) return undefined;
+  return { name, deed: { ...deed, target: targets.slice(count).join(' ') } };
+};
+
 export const openInbox = (folder: string, now: () => number): Inbox => {
   const taken = new Set<string>();
   /** The request ids that are already in the log. Their inbox files remain if a crash prevented their deletion. */
-  let written: ReadonlySet<string> | undefined;
+  let written: readonly string[] | undefined;
   /** The files that the last poll could not read, and since when that is so. */
   let failing = new Map<string, number>();
   const discard: Inbox['discard'] = async (names) => {
@@ -30,10 +53,6 @@ export const openInbox = (folder: string, now: () => number): Inbox => {
       inbox.discard(folder, name);
       taken.delete(name);
     }
-  };
-  const recentRequests = async (): Promise<ReadonlySet<string>> => {
-    const entries = await newest(folder, { ...EVERYTHING, via: 'command', limit: RECENT_MAX });
-    return new Set(entries.map(({ request }) => request));
   };
   return {
     discard,
@@ -54,16 +73,17 @@ export const openInbox = (folder: string, now: () => number): Inbox => {
         if (letters.length === 0) return [];
         // Mark the files first, because searching a long log can outlast the polling interval.
         for (const { name } of letters) taken.add(name);
-        written ??= await recentRequests();
+        written ??= await recentRequests(folder);
       } catch (fault) {
         // The files wait for a later poll. A crashed actor could not open its log again, and would end the node.
         if (!isShortage(fault)) throw fault;
         for (const { name } of letters) taken.delete(name);
         return [];
       }
-      const old = letters.filter(({ deed }) => written!.has(deed.request));
+      const rests = letters.map((letter) => restOf(letter, written!));
+      const old = letters.filter((_, k) => rests[k] === undefined);
       await discard(old.map(({ name }) => name));
-      return letters.filter((letter) => !old.includes(letter));
+      return rests.filter((rest) => rest !== undefined);
     },
   };
 };

@@ -16,7 +16,7 @@ import path from 'node:path';
 import { afterAll, beforeEach, expect, test, vi } from 'vitest';
 import { config } from '#actors/audit/config.ts';
 import type { Self } from '#actors/audit/core.ts';
-import { entryOf, hashOf } from '#actors/audit/entry.ts';
+import { entryOf, hashOf, partsOf } from '#actors/audit/entry.ts';
 import { inboxOf, lettersIn, post } from '#actors/audit/inbox.ts';
 import { io } from '#actors/audit/io.ts';
 import { openInbox } from '#actors/audit/letters.ts';
@@ -262,21 +262,63 @@ test('entries are acknowledged though somebody has deleted the oldest file to ma
   ]);
 });
 
-test('entries are written while the oldest file, which is due for deletion, cannot be opened', async () => {
-  const mailbox: Self[] = [];
-  const adapter = await adapterOf(mailbox, SMALL);
-  let seq = 0;
-  const write = () =>
-    adapter.commands.write({
-      entries: Array.from({ length: 16 }, () => entryOf(deed(), ++seq, 'n1')),
-    });
-  await write();
-  await write();
-  await shortOfFiles('000000000001.jsonl', write);
-  await write();
-  await adapter.close?.();
-  expect(mailbox.slice(2)).toMatchObject([
-    { kind: 'written', surplus: undefined },
-    { kind: 'written', surplus: { seq: 32 } },
-  ]);
+test.each(['EMFILE', 'EIO'] as const)(
+  'entries are written while the oldest file, which is due for deletion, fails with %s',
+  async (code) => {
+    const mailbox: Self[] = [];
+    const adapter = await adapterOf(mailbox, SMALL);
+    let seq = 0;
+    const write = () =>
+      adapter.commands.write({
+        entries: Array.from({ length: 16 }, () => entryOf(deed(), ++seq, 'n1')),
+      });
+    await write();
+    await write();
+    await shortOfFiles('000000000001.jsonl', write, code);
+    await write();
+    await adapter.close?.();
+    expect(mailbox.slice(2)).toMatchObject([
+      { kind: 'written', surplus: undefined },
+      { kind: 'written', surplus: { seq: 32 } },
+    ]);
+  },
+);
+
+test('a long command that a crash has left half recorded is completed, and no part is doubled', async () => {
+  const target = Array.from({ length: 100 }, (_, k) => `203.0.113.${k}`).join(' ');
+  post(made.path, folder, { ...begun(), target, outcome: 'done' });
+  const log = await openLog(folder);
+  const recorded: string[] = [];
+  // Each start writes one entry before it crashes.
+  for (let seq = 1; seq < 20; seq++) {
+    const [letter] = await openInbox(folder, Date.now).take();
+    if (letter === undefined) break;
+    const [part] = partsOf(letter.deed);
+    await log.append([entryOf(part!, seq, 'n1')]);
+    recorded.push(part!.target);
+  }
+  await log.close();
+  expect([recorded.join(' '), readdirSync(inboxOf(folder))]).toEqual([target, []]);
+});
+
+test('a command that ends while its file is read is not recorded as interrupted', ({
+  onTestFinished,
+}) => {
+  const command = begun();
+  post(made.path, folder, command);
+  const spy = vi.spyOn(process, 'kill').mockImplementationOnce(() => {
+    post(made.path, folder, { ...command, outcome: 'done' });
+    throw Object.assign(new Error('no such process'), { code: 'ESRCH' });
+  });
+  onTestFinished(() => spy.mockRestore());
+  expect(lettersIn(folder, () => false, Date.now())).toMatchObject([{ deed: { outcome: 'done' } }]);
+});
+
+test('a command is recorded though an old file of the log cannot be read', async () => {
+  const log = await openLog(folder, SMALL);
+  await writeEntries(log, 1, 20);
+  await log.close();
+  post(made.path, folder, { ...begun(), outcome: 'done' });
+  const { take } = openInbox(folder, Date.now);
+  expect(await shortOfFiles('000000000001.jsonl', take, 'EIO')).toHaveLength(1);
 });
