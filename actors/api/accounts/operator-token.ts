@@ -48,7 +48,8 @@ const limiter = (max: number, now: () => number) => {
   const times: number[] = [];
   return (): boolean => {
     const atMs = now();
-    while (times.length > 0 && times[0]! <= atMs - MINUTE_MS) times.shift();
+    // The clock may have been set back.
+    while (times.length > 0 && Math.abs(atMs - times[0]!) >= MINUTE_MS) times.shift();
     if (times.length >= max) return false;
     times.push(atMs);
     return true;

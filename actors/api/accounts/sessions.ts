@@ -31,9 +31,17 @@ type Limits = {
   readonly lastsMs: number;
 };
 
+/** The time of day may be set back, and the monotonic clock stands still while the machine sleeps. So an age is measured on both. */
+type Moment = { readonly unixMs: number; readonly steadyMs: number };
+
+type Kept = { readonly session: Session; readonly begun: Moment; readonly used: Moment };
+
 export const openSessions = ({ idleMs, lastsMs }: Limits, now: () => number): Sessions => {
+  const moment = (): Moment => ({ unixMs: now(), steadyMs: performance.now() });
+  const ageMs = ({ unixMs, steadyMs }: Moment): number =>
+    Math.max(now() - unixMs, performance.now() - steadyMs);
   /** Keyed by the hash of the secret, so that a memory dump opens no session. The most recently used session is last. */
-  const sessions = new Map<string, { readonly session: Session; readonly usedMs: number }>();
+  const sessions = new Map<string, Kept>();
   const dropOldest = (): void => {
     for (const key of sessions.keys()) {
       if (sessions.size < SESSIONS_MAX) return;
@@ -44,19 +52,19 @@ export const openSessions = ({ idleMs, lastsMs }: Limits, now: () => number): Se
     begin: (identity, password) => {
       dropOldest();
       const secret = randomBytes(ID_BYTES).toString('base64url');
-      const session = { identity, password, untilMs: now() + lastsMs };
-      sessions.set(hashOf(secret), { session, usedMs: now() });
+      const begun = moment();
+      const session = { identity, password, untilMs: begun.unixMs + lastsMs };
+      sessions.set(hashOf(secret), { session, begun, used: begun });
       return { secret, untilMs: session.untilMs };
     },
     find: (secret, isUse) => {
       const key = hashOf(secret);
       const found = sessions.get(key);
       if (found === undefined) return undefined;
-      const nowMs = now();
-      const isOver = nowMs >= found.session.untilMs || nowMs - found.usedMs >= idleMs;
+      const isOver = ageMs(found.begun) >= lastsMs || ageMs(found.used) >= idleMs;
       if (isOver || isUse) sessions.delete(key);
       if (isOver) return undefined;
-      if (isUse) sessions.set(key, { session: found.session, usedMs: nowMs });
+      if (isUse) sessions.set(key, { ...found, used: moment() });
       return found.session;
     },
     end: (secret) => void sessions.delete(hashOf(secret)),

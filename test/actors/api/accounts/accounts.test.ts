@@ -2,12 +2,13 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import path from 'node:path';
-import { afterAll, afterEach, expect, test } from 'vitest';
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { limitConnections } from '#actors/api/accounts/connections.ts';
 import { changeAccounts } from '#actors/api/accounts/file.ts';
 import { WRONG_MAX } from '#actors/api/accounts/password-check.ts';
 import { keepPassword } from '#actors/api/accounts/passwords.ts';
 import type { SessionView } from '#actors/api/accounts/session-routes.ts';
+import { openSessions } from '#actors/api/accounts/sessions.ts';
 import { hashOf, newToken } from '#actors/api/accounts/tokens.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import {
@@ -272,4 +273,20 @@ test('one client cannot take the connections of others', async () => {
   await expect.poll(() => isServed('127.0.0.2')).toBe(true);
   for (const socket of sockets) socket.destroy();
   await new Promise((done) => server.close(done));
+});
+
+test('a session lasts no longer when the clock is set back', () => {
+  vi.useFakeTimers({ toFake: ['Date', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const sessions = openSessions({ idleMs: 1000, lastsMs: 1500 }, () => Date.now());
+  const begin = () => sessions.begin({ name: 'a', role: 'admin', by: 'oidc' }, '').secret;
+  const isOpen = (secret: string): boolean => sessions.find(secret, true) !== undefined;
+  const [idle, used] = [begin(), begin()];
+  vi.setSystemTime(Date.now() - 3_600_000);
+  vi.advanceTimersByTime(500);
+  expect(isOpen(used)).toBe(true);
+  vi.advanceTimersByTime(500);
+  expect([isOpen(idle), isOpen(used)]).toEqual([false, true]);
+  vi.advanceTimersByTime(500);
+  expect(isOpen(used)).toBe(false);
 });

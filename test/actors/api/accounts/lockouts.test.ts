@@ -5,7 +5,7 @@ import { Server, Socket } from 'node:net';
 import path from 'node:path';
 import rateLimit from '@fastify/rate-limit';
 import fastify, { type FastifyRequest } from 'fastify';
-import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { limitConnections } from '#actors/api/accounts/connections.ts';
 import { changeAccounts, type User } from '#actors/api/accounts/file.ts';
 import { FAILURES_MAX } from '#actors/api/accounts/operator-token.ts';
@@ -121,4 +121,20 @@ test('a browser keeps its own allowance however often a script logs in', async (
   expect(await allowanceOf('admin', browser)).toBeDefined();
   expect(await allowanceOf('script', browser)).toBeUndefined();
   expect(await allowanceOf('admin', `${browser}=`)).toBeUndefined();
+});
+
+test('the limits on requests and wrong passwords last a minute although the clock is set back', async () => {
+  vi.useFakeTimers({ toFake: ['Date', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const one = await openAccounts({ settings: { accounts: { requestsMax: WRONG_MAX + 1 } } });
+  host = one;
+  for (let k = 0; k < WRONG_MAX; k++) await one.logIn('admin', 'a guess');
+  const statuses = async () => [
+    (await one.logIn('admin')).status,
+    (await one.send('/session')).status,
+  ];
+  vi.setSystemTime(Date.now() - 3_600_000);
+  expect(await statuses()).toEqual([429, 429]);
+  vi.advanceTimersByTime(60_000);
+  expect(await statuses()).toEqual([200, 200]);
 });

@@ -222,3 +222,15 @@ test('what the agent cannot do is a problem that says why', () => {
     detail: 'the enforcer does not run on this node',
   });
 });
+
+test('writes with the token do not add up after the clock is set back', () => {
+  write(TOKEN);
+  let nowMs = 0;
+  const now = (): number => nowMs;
+  const authority = authorityOf(file, now, () => undefined);
+  authority(`Bearer ${TOKEN}`);
+  nowMs -= 3_600_000;
+  for (let k = 0; k < WRITES_MAX; k++, nowMs += 60_000) {
+    expect(authority(`Bearer ${TOKEN}`)).toBeUndefined();
+  }
+});
