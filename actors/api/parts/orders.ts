@@ -132,7 +132,7 @@ const operands = (file: string, words: readonly string[]): readonly string[] => 
 const networks = (targets: readonly string[]): readonly string[] =>
   targets.flatMap((one) => option(one.includes('/') ? 'cidr' : 'block', one));
 
-/** A field that confines a rule and that no order can express: without it the policy would block more. */
+/** A field that confines a rule and that no order can express: without it the policy would block or allow more. */
 const inexpressible = ({
   action,
   target,
@@ -160,6 +160,7 @@ export const sameAs = ({
   if (field !== undefined) {
     throw new ProblemError('conflict', `that policy cannot be extended: no order can set ${field}`);
   }
+  if (action === 'allow') return targets;
   const { ports, protocols, direction } = parsed.value.target;
   const ranges = ports?.map((one) => (typeof one === 'number' ? one : `${one.from}-${one.to}`));
   return [
@@ -238,7 +239,7 @@ const addPolicyOrders = (app: FastifyInstance, site: Site, ask: Ask): void => {
         const policy = await policyOf(id);
         const times = timed(site, forS, reason);
         return policy.action === 'allow'
-          ? outcome(['allow', ...times, ...operands(file, policy.targets)])
+          ? outcome(['allow', ...times, ...operands(file, sameAs(policy))])
           : outcome(['add', ...sameAs(policy), ...times, ...operands(file, [])]);
       },
     },

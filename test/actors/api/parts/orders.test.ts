@@ -1,10 +1,11 @@
 /** What the API hands to the commands that carry out an operator's order. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { problem } from '#actors/api/http/problem.ts';
 import { nodeBus } from '#actors/api/parts/node-bus.ts';
 import { sameAs } from '#actors/api/parts/orders.ts';
 import { requestOf } from '#actors/enforcer/decisions/add.ts';
 import type { PolicyRule } from '#proto/policy.ts';
+import { openAccounts } from '../accounts/host.ts';
 
 const ips = ['198.51.100.7'];
 
@@ -65,3 +66,19 @@ test('an order that is published is followed further when the bus misses one que
   await bus.publish([{ topic: 'topic', key: 'p', value: new Uint8Array(1), headers: {} }]);
   expect(await look()).toEqual({ outcome: 'unavailable' });
 });
+
+test.for(['approval_required', 'canary_scope'])(
+  'an allowance is not extended where the order would lose its %s',
+  async (field) => {
+    const rule = JSON.stringify({
+      ...{ policy_id: 'p', rule_type: 'block', action: 'allow', target: { ips, scope: 'node' } },
+      guardrails: { ttl_seconds: 60, [field]: true },
+    });
+    const view = { action: 'allow', targets: ips, rule } as never;
+    const host = await openAccounts({ respond: () => ({ kind: 'view', view }) });
+    onTestFinished(host.close);
+    const sent = { method: 'POST', cookie: await host.as('operator'), body: {} };
+    const answer = await (await host.send('/policies/p/extend', sent)).json();
+    expect(answer).toMatchObject({ status: 409, detail: expect.stringContaining(field) });
+  },
+);
