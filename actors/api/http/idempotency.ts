@@ -12,8 +12,8 @@ import { READING } from './methods.ts';
 const KEY = /^[\x21-\x7e]{1,128}$/;
 const DAY_MS = 86_400_000;
 export const KEPT_MAX = 1000;
-/** Answers to changes are short; a longer one is not kept, and its change would be made again. */
-const ANSWER_CHARACTERS_MAX = 64 << 10;
+/** An answer grows with the number of agents. When all answers together are longer than this, the oldest keys are forgotten. */
+const KEPT_CHARACTERS_MAX = KEPT_MAX * (64 << 10);
 
 type Answer = { readonly status: number; readonly type: unknown; readonly text: string };
 type Kept = {
@@ -22,6 +22,8 @@ type Kept = {
   readonly requestId: string;
   answer?: Answer;
 };
+
+const lengthOf = ({ answer }: Kept): number => answer?.text.length ?? 0;
 
 /** Scopes the key to the caller, since other callers may choose the same key. */
 const idOf = ({ identity, headers }: FastifyRequest): string | undefined => {
@@ -37,12 +39,18 @@ const askedBy = ({ method, url, body }: FastifyRequest): string =>
     .update(body instanceof Uint8Array ? body : '')
     .digest('hex');
 
-export const rememberChanges = (app: FastifyInstance, now: () => number): void => {
+export const rememberChanges = (
+  app: FastifyInstance,
+  now: () => number,
+  charactersMax = KEPT_CHARACTERS_MAX,
+): void => {
   const kept = new Map<string, Kept>();
   const own = new WeakMap<FastifyRequest, string>();
   const dropOld = (): void => {
-    for (const [id, { atMs }] of kept) {
-      if (kept.size <= KEPT_MAX && atMs > now() - DAY_MS) return;
+    let characters = kept.values().reduce((sum, one) => sum + lengthOf(one), 0);
+    for (const [id, one] of kept) {
+      if (kept.size <= KEPT_MAX && characters <= charactersMax && one.atMs > now() - DAY_MS) return;
+      characters -= lengthOf(one);
       kept.delete(id);
     }
   };
@@ -74,7 +82,7 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
     if (id === undefined || first === undefined) return;
     // Transient failures are not stored, so that the request can be retried.
     const isFinal = reply.statusCode < 500 && reply.statusCode !== 429;
-    if (!isFinal || typeof payload !== 'string' || payload.length > ANSWER_CHARACTERS_MAX) {
+    if (!isFinal || typeof payload !== 'string') {
       kept.delete(id);
       return;
     }

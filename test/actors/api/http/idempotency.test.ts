@@ -80,3 +80,21 @@ test('a login that is repeated with its key gets a session, which no stored answ
   await logIn();
   expect(cookiesOf(await logIn())).toContain('session');
 });
+
+test('a change with a long answer is made once, and long answers push out the oldest keys', async () => {
+  const app = fastify();
+  app.addHook('onRequest', async (request) => {
+    request.identity = { name: 'x', role: 'admin', by: 'token' };
+  });
+  rememberChanges(app, () => 0, 250_000);
+  const made: unknown[] = [];
+  app.post('/', async ({ headers }) => {
+    made.push(headers['idempotency-key']);
+    return 'x'.repeat(100_000);
+  });
+  for (const key of 'aabacbca') {
+    await app.inject({ method: 'POST', url: '/', headers: { 'idempotency-key': key } });
+  }
+  expect(made.join('')).toBe('abca');
+  await app.close();
+});
