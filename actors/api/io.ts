@@ -8,6 +8,9 @@ import type { Answer, Commands, Self } from './core.ts';
 import { problem } from './http/problem.ts';
 import { openServer } from './server.ts';
 
+/** The core ends a client's wait for the audit log after a second, but not while this actor is suspended. */
+const RECORD_MS_MAX = 2000;
+
 const full: Answer = {
   kind: 'problem',
   problem: problem('unavailable', 'the mailbox of the API actor is full'),
@@ -26,7 +29,11 @@ export const io: Io<ApiConfig, Self, Commands> = async (config, port) => {
   const record = (call: ApiCall): Promise<void> =>
     new Promise((resolve) => {
       const id = ++last;
-      calls.set(id, resolve);
+      const timer = setTimeout(recorded, RECORD_MS_MAX, id).unref();
+      calls.set(id, () => {
+        clearTimeout(timer);
+        resolve();
+      });
       if (port.deliver({ kind: 'called', id, call })) return;
       port.log('error', 'a call is not in the audit log: the mailbox of the API actor is full');
       recorded(id);

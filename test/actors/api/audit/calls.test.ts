@@ -265,3 +265,21 @@ test.each([
   const entry = await entryOfOrder({ ok: false, decisions: [{ fate }] });
   expect(entry).toMatchObject({ message: { reason } });
 });
+
+test('an admin can log in while the actor api is suspended and confirms no call', async () => {
+  const called = Promise.withResolvers<void>();
+  const records = (): boolean => {
+    called.resolve();
+    return false;
+  };
+  const one = await openAccounts({ records });
+  host = one;
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const login = one.logIn('admin');
+  await called.promise;
+  vi.advanceTimersByTime(2000);
+  vi.useRealTimers();
+  expect((await login).status).toBe(200);
+  expect(one.calls).toHaveLength(1);
+});
