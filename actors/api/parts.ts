@@ -21,6 +21,6 @@ export const addParts = (
   addInside(app, control);
   addOrders(app, config, port, control, ask);
   addMeasured(app, port);
-  addExplanations(app, port, ask);
+  addExplanations(app, config, port, ask);
   addJudging(app, ask);
 };

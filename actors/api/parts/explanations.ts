@@ -3,6 +3,7 @@ import type { FastifyInstance } from 'fastify';
 import type { Result } from '#proto/result.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { EXPLAIN_MODULE } from '../../ensemble/protocol.ts';
+import type { ApiConfig } from '../config.ts';
 import type { Answer, Self } from '../core.ts';
 import { ProblemError } from '../http/conventions.ts';
 import type { Problem } from '../http/problem.ts';
@@ -51,7 +52,12 @@ const genesisOf = ({ node }: Port): Promise<Got> =>
     () => NOT_FOUND,
   );
 
-const incidentOf = async (port: Port, ask: Ask, id: string): Promise<IncidentView> => {
+const incidentOf = async (
+  port: Port,
+  ask: Ask,
+  id: string,
+  mayBePolicy: boolean,
+): Promise<IncidentView> => {
   const atMs = port.now();
   let anomaly: AnomalyDetail | undefined;
   let policy: PolicyDetail | undefined;
@@ -63,7 +69,8 @@ const incidentOf = async (port: Port, ask: Ask, id: string): Promise<IncidentVie
     const answer = await ask(request);
     if (answer.kind === 'problem') {
       const { status } = answer.problem;
-      if (status !== NOT_FOUND.status) silence = answer.problem;
+      const matters = mayBePolicy || request.kind !== 'policy';
+      if (matters && status !== NOT_FOUND.status) silence = answer.problem;
       return { status, body: answer.problem };
     }
     const { view } = answer;
@@ -85,10 +92,20 @@ const incidentOf = async (port: Port, ask: Ask, id: string): Promise<IncidentVie
   return { explanation: explained.value, timeline: timelineOf(anomaly, policy, atMs) };
 };
 
-export const addExplanations = (app: FastifyInstance, port: Port, ask: Ask): void => {
+export const addExplanations = (
+  app: FastifyInstance,
+  { shows }: ApiConfig,
+  port: Port,
+  ask: Ask,
+): void => {
   for (const path of ['/anomalies/:id/explanation', '/policies/:id/trace'] as const) {
+    // A node without a chain never answers about policies, which must not make an unknown anomaly look like a passing fault.
+    const mayBePolicy = shows.includes('chain') || path === '/policies/:id/trace';
     serve(app, path, {
-      GET: { role: 'viewer', answer: ({ params }) => incidentOf(port, ask, params.id) },
+      GET: {
+        role: 'viewer',
+        answer: ({ params }) => incidentOf(port, ask, params.id, mayBePolicy),
+      },
     });
   }
 };

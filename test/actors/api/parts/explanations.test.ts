@@ -38,7 +38,10 @@ const one = (asked: { readonly kind: string; readonly id?: unknown }) => ({
 });
 const apiOver = async (over: Answering = {}, given: Given = {}) => {
   const feedback = { 'feedback.one': one, 'feedback.acks': () => ({ acks: json([]) }) };
-  const core = hostOf({ ...executorAnswers(chain), ...agents(), ...feedback, ...over });
+  const core = hostOf(
+    { ...executorAnswers(chain), ...agents(), ...feedback, ...over },
+    given.settings,
+  );
   const host = await openHttp({ respond: core.answer, ...given });
   open.push(host);
   return client(host.base);
@@ -179,4 +182,14 @@ test('the times of traffic that was recorded on another day are left out', () =>
   const payload = { first_seen_ms: 1000, last_seen_ms: 2000 };
   const recorded = { ...anomaly, chain: { payload } } as unknown as AnomalyDetail;
   expect(eventsOf(recorded, undefined, NOW)[0]).toEqual(['detected', -9000]);
+});
+
+test('a node without a chain answers 404 for an unknown anomaly, and 503 for a policy', async () => {
+  const settings = { shows: ['feedback'] };
+  const api = await apiOver({}, { settings });
+  const given = { params: { id: 'nobody' } };
+  const unknown = api.ask('GET /anomalies/:id/explanation', given);
+  await expect(unknown).rejects.toMatchObject({ problem: { status: 404 } });
+  const elsewhere = api.ask('GET /policies/:id/trace', given);
+  await expect(elsewhere).rejects.toMatchObject({ problem: { status: 503 } });
 });
