@@ -27,6 +27,12 @@ const exposure = ({ host, tls, accounts }: ApiConfig): string | undefined => {
   return `others can reach ${host}, so the API needs ${missing.join(' and ')} (docs/accounts.md); or listen on 127.0.0.1`;
 };
 
+/** The HTTP library refuses such a network at the start, in words that name no setting. */
+const trustsAll = ({ trustedProxies }: ApiConfig): string | undefined => {
+  const all = trustedProxies.find((one) => /\/0+$/.test(one));
+  return all && `${all} would let any client choose its address: name the network of the proxies`;
+};
+
 const problemsOf = (topology: TopologyView, path: string, settings: ApiConfig) => {
   const { from, validators, shows, accounts, trustedProxies } = settings;
   const idle =
@@ -40,7 +46,7 @@ const problemsOf = (topology: TopologyView, path: string, settings: ApiConfig) =
   const replicas = branchesWith(topology, 'replica');
   const found: readonly (readonly [string, string | undefined])[] = [
     ['host', exposure(settings)],
-    ['trustedProxies', idle],
+    ['trustedProxies', idle ?? trustsAll(settings)],
     ['accounts.certificates', unsigned],
     ['from', unknownBranch(from, branchesWith(topology, 'executor'), 'an executor')],
     ...validators.map(

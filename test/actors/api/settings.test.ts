@@ -110,3 +110,8 @@ test('the stages are the counters of the actors that count them, the furthest of
     ...{ committed: 0, policies: 0, applied: 0, acked: 1e21 },
   });
 });
+
+test.for(['0.0.0.0/0', '::/0'])('%s as a trusted proxy is reported before the start', (all) => {
+  const problems = check(topology({ accounts: {}, trustedProxies: [all] }, FOUR));
+  expect(problems).toMatchObject([{ path: 'api.config.trustedProxies' }]);
+});
