@@ -35,16 +35,17 @@ const fromNode = async <T>(
   }
 };
 
-/** Returns the address that the process reports, because only it knows its scheme and a port that it has picked. */
-const reportedUrl = async (place: MemberPlace): Promise<string> => {
+/** Returns the address that the process reports, because only it knows its scheme and a port that it has picked. Undefined until its API listens. */
+const reportedUrl = async (place: MemberPlace): Promise<string | undefined> => {
   const actors = await fromNode(place.dataDir, async (node) => actorNodes(await node.tree()));
-  return actors?.find(({ actor }) => actor === 'api')?.facts?.url ?? apiUrl(place);
+  return actors?.find(({ actor }) => actor === 'api')?.facts?.url;
 };
 
 /** The body of a 200; undefined for anything else. */
 const get = async (place: MemberPlace, route: string): Promise<unknown> => {
   try {
-    const url = `${place.apiPort === 0 ? await reportedUrl(place) : apiUrl(place)}/${route}`;
+    const picked = place.apiPort === 0 ? await reportedUrl(place) : undefined;
+    const url = `${picked ?? apiUrl(place)}/${route}`;
     const { status, body } = await readApi(apiSocket(place.dataDir), url, ANSWER_MS);
     if (status === 200) return body;
   } catch {
@@ -94,8 +95,10 @@ export const awaitReady = async (
     places.map(async (place) => {
       let ready = false;
       const look = async () => {
-        ready = await isReady(place);
-        if (ready) told(place.name, await reportedUrl(place));
+        // Another node may answer on the port. The process then cannot listen there, and reports no address.
+        const url = (await isReady(place)) ? await reportedUrl(place) : undefined;
+        ready = url !== undefined;
+        if (url !== undefined) told(place.name, url);
         return ready || isOver();
       };
       await untilTrue(look, withinMs);

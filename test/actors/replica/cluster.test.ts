@@ -187,7 +187,12 @@ test('a process that gets ready after it was reported as late still counts as re
     api.close();
   });
   const { port: apiPort } = api.address() as AddressInfo;
-  const place = { name: 'v1', topology: 'validator', dataDir: '/nowhere', apiPort } as const;
+  const folder = temporaryFolder('cybermesh-late-');
+  onTestFinished(folder.remove);
+  const place = { name: 'v1', topology: 'validator', dataDir: folder.path, apiPort } as const;
+  const tree = { kind: 'actor', actor: 'api', facts: { url: apiUrl(place) }, children: [] };
+  const control = await serveCalls(controlPath(folder.path), { tree: async () => tree });
+  onTestFinished(() => control.close());
   const ready: string[] = [];
   const told = (name: string): void => void ready.push(name);
   expect(await awaitReady([place], told, () => isOver, 1)).toEqual(['v1']);
@@ -220,3 +225,15 @@ test.each(['http', 'https'])(
     expect(ready).toEqual([['v1', url]]);
   },
 );
+
+test('a process does not count as ready because another node answers on its port', async () => {
+  const other = createServer((_request, response) => response.end('{}'));
+  await once(other.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void other.close());
+  const { port: apiPort } = other.address() as AddressInfo;
+  const place = { name: 'detector', topology: 'detector', dataDir: '/nowhere', apiPort } as const;
+  const ready: string[] = [];
+  const told = (name: string): void => void ready.push(name);
+  expect(await awaitReady([place], told, () => true)).toEqual(['detector']);
+  expect(ready).toEqual([]);
+});
