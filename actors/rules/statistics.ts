@@ -1,5 +1,4 @@
 /** The statistics that a rule may name: of a window (counts, ratios) and of a flow (its features). */
-
 import { hasWaited } from '#proto/context.ts';
 import {
   FEATURE_COUNT,

@@ -145,8 +145,8 @@ const runNext = async (
     log: (level, text, fields) =>
       level === 'warn' && fields === undefined && !LAB_SNAPPED.test(text) ? say(text) : undefined,
   };
-  const reading = recordingReading(files, 0, (file, index) =>
-    fileReading(source, file, index, BATCH_MAX, labels, report),
+  const reading = recordingReading(files, 0, (file, index, memory) =>
+    fileReading(source, file, index, BATCH_MAX, labels, report, undefined, memory),
   );
   let ended = 1;
   const steps = async function* (): AsyncGenerator<Step, void, void> {
