@@ -34,15 +34,15 @@ export const putBack = (
   return false;
 };
 
-/** Discards what the step or `start` that has just thrown has requested. */
-export const takeBack = (mailbox: Mailbox, pool: SlabPool): void => {
+/** Discards the unsent output of a crashed actor, and what the step or `start` that has just thrown has requested. */
+export const takeBack = (mailbox: Mailbox, pool: SlabPool, isInStep = true): void => {
   const { span0, span1 } = mailbox.out;
   pool.abort();
   for (const { lane } of mailbox.routes.lanes.values()) {
     if (lane.dirty) lane.retract(span0, span1);
   }
   mailbox.held.drop();
-  mailbox.fx.starting.retract();
+  if (isInStep) mailbox.fx.starting.retract();
 };
 
 /** Ends the mailbox of an actor that has crashed. The caller publishes what earlier steps wrote. */
@@ -52,14 +52,15 @@ export const cutShort = (
   pool: SlabPool,
   reason: Crash['reason'],
 ): void => {
+  const { isInStep } = mailbox; // `putBack` clears it.
   // What waits is then the output of a step that has completed, and that will not be repeated.
   if (!mailbox.hand.isInStep) mailbox.held.abandonTold();
   if (putBack(mailbox.hand, inputs, reason)) pool.restore();
   if (reason === 'crash') mailbox.evacuation.blame();
   pool.releaseCopied();
-  takeBack(mailbox, pool);
+  takeBack(mailbox, pool, isInStep);
   mailbox.steps.release();
-  mailbox.close(true);
+  mailbox.close(isInStep);
 };
 
 /** A message that will not be handled again. */

@@ -99,6 +99,7 @@ export class Mailbox implements ActorContext {
   /** The input that the next pass begins with, so that all inputs get their turn. */
   nextInput = 0;
   closed = false;
+  private isInPhase = false;
   /** The epoch of the register in which `catchUp` was called last. */
   private epoch = -1;
   /** Only an actor that may passivate keeps track of the answers that it owes. */
@@ -281,11 +282,18 @@ export class Mailbox implements ActorContext {
     this.out.newTrace();
     this.out.nextSpan();
     this.kind = kind;
+    this.isInPhase = true;
     if (kind === 'start' || kind === 'drain') {
       this.flight.keepPhase(kind, this.state, this.atMs);
       this.host.sight.phase(this, kind, part);
     } else part();
     this.steps.end();
+    this.isInPhase = false;
+  }
+
+  /** Whether a step, `start` or `drain` has begun and not completed. If none has, a crash leaves the last one's requests valid. */
+  get isInStep(): boolean {
+    return this.isInPhase || this.hand.isInStep;
   }
 
   /** Whether the start or end of another actor can give this one a message. */
@@ -318,12 +326,12 @@ export class Mailbox implements ActorContext {
     this.deliveries.lives();
   }
 
-  close(hasCrashed = false): void {
+  close(hasStepFailed = false): void {
     this.closed = true;
     this.snapshots.close();
     this.evacuation.close();
     this.flight.close();
-    this.host.program.ended(this, hasCrashed);
+    this.host.program.ended(this, hasStepFailed);
     this.checkFeeds();
     this.timers.clear();
     this.watches.clear();

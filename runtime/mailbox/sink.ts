@@ -262,10 +262,7 @@ export class Sink {
     running.set(command, (running.get(command) ?? 0) + 1);
     promise.then(
       () => running.set(command, running.get(command)! - 1),
-      (error: unknown) => {
-        this.starting.keepAll();
-        this.host.crash(this.mailbox, `io ${command}`, error);
-      },
+      (error: unknown) => this.host.crash(this.mailbox, `io ${command}`, error),
     );
   }
 

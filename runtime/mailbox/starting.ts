@@ -54,7 +54,6 @@ export class Starting {
   pending = 0;
   /** The span of the step that has crashed. */
   private crashed: number | undefined;
-  private isBetweenSteps = false;
   private readonly mailbox: ActorContext;
   private readonly host: Host;
 
@@ -99,12 +98,7 @@ export class Starting {
 
   /** Cancels the requests of the current step, which has crashed. Requests from earlier steps are still carried out. */
   retract(): void {
-    if (!this.isBetweenSteps) this.crashed = this.mailbox.out.span1;
-  }
-
-  /** Called before a crash that no step has caused. The last step has completed and is not repeated, so its requests stand. */
-  keepAll(): void {
-    this.isBetweenSteps = true;
+    this.crashed = this.mailbox.out.span1;
   }
 
   private afterStep(change: () => Promise<void>): void {

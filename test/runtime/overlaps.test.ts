@@ -45,3 +45,17 @@ test('an answer that is no longer awaited when it is read gives its slabs back',
   await system.whenIdle(10_000);
   expect(system.metricsText()).toContain('cybermesh_slabs_free 256');
 });
+
+test.each([
+  ['stands if a command of its step rejects', 'fail', true],
+  ['is withdrawn if its step throws', 'unknown', false],
+])('a reply to the program %s', async (_, command, ok) => {
+  await start(({ state }) => state);
+  const main = at(saver, '.main');
+  const code = `({ fx }) => {
+    const reply = fx.reply.bind(fx);
+    fx.reply = (...given) => [fx.io('fail'), reply(...given), fx.io('${command}')];
+  }`;
+  await system.tell(main, { kind: 'run', code });
+  expect((await system.ask(main, { kind: 'fetch' }, 60_000)).ok).toBe(ok);
+});
