@@ -20,13 +20,10 @@ const SELF_STOP_LEAST_MS = 1000;
 export const closeLimitMs = (mailbox: Mailbox, closeMs: number): number | undefined =>
   isDraining(mailbox) ? undefined : Math.max(SELF_STOP_LEAST_MS, SELF_STOP_FACTOR * closeMs);
 
-export const mayDrain = (mailbox: Mailbox | undefined): boolean =>
-  mailbox?.actor.core.drain !== undefined && mailbox.rest === 'awake';
-
 /** Returns true if the actor will stop by itself. */
 export const beginDrain = (mailbox: Mailbox, shell: Shell, host: Host): boolean => {
-  if (!mayDrain(mailbox)) return false;
-  const drain = mailbox.actor.core.drain!;
+  const { drain } = mailbox.actor.core;
+  if (drain === undefined || mailbox.rest !== 'awake') return false;
   mailbox.suspended = false;
   // An actor that has stopped itself is only waiting for room for its last messages.
   if (draining.has(mailbox) || mailbox.ending !== undefined) return true;

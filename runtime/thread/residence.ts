@@ -36,7 +36,7 @@ import { Sight } from '../trace/sight.ts';
 import type { TapSpec } from '../trace/tap.ts';
 import { activityOf } from './activity.ts';
 import { beatOf, withoutGarbage } from './beat.ts';
-import { beginDrain, closeLimitMs, isDraining, mayDrain } from './draining.ts';
+import { beginDrain, closeLimitMs, isDraining } from './draining.ts';
 import { bornOrDumped, closeUnstarted, dumpedStart, rethrowNamed } from './failed-start.ts';
 import { type Fall, hostOf, logFailedClose, thrown } from './host.ts';
 import { type Loaded, loadStaying, protocolOf, sendingsOfAll } from './loading.ts';
@@ -167,8 +167,11 @@ export class Residence implements ThreadControl {
   }
 
   async drain(actor: number): Promise<boolean> {
-    // An actor that its thread is restarting has no io to drain to yet.
-    if (mayDrain(this.mailboxes.get(actor)))
+    if (this.loaded.get(actor)?.actor.core.drain === undefined) return false;
+    const before = this.mailboxes.get(actor);
+    if (before?.wakes()) void this.passivations.get(before)?.wake();
+    // An actor that its thread is restarting or waking up is about to handle messages, but has no io to drain to yet.
+    if (before !== undefined || this.machine.register.life(actor) === 'down')
       await Promise.allSettled([this.turns.latest.get(actor)]);
     const mailbox = this.mailboxes.get(actor);
     return mailbox !== undefined && beginDrain(mailbox, this.shell, this.host);

@@ -181,3 +181,24 @@ test('an actor that is stopped while its thread restarts it drains when its io i
   await stopped;
   expect([saved, crashes().length]).toEqual([1, 1]);
 });
+
+test.each([
+  ['closes after a crash', 'close', {}],
+  ['wakes up', 'open', { passivateMs: 100 }],
+] as const)('an actor drains if the shutdown begins while it %s', async (_, gate, more) => {
+  await begin([host({ phase: 'sources' }), group()], PATIENT);
+  await start('a', { ...DRAINS, ...more });
+  if (gate === 'open') await until(() => numbersOf(system, 'g.a')?.gauges.passive === 1);
+  await hold('g.a', gate, () =>
+    gate === 'open'
+      ? system.deliver(to('g.a'), { kind: 'job', id: 1 })
+      : system.tell(to('g.a'), { kind: 'fall' }),
+  );
+  await heard();
+  const stopping = system.stop();
+  await until(() => system.seen.some(({ kind }) => kind === 'phase'));
+  await heard();
+  order('g.a', gate, GO);
+  await stopping;
+  expect(numbersOf(system, 'g.a')?.counters.saved).toBe(1);
+});
