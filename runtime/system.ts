@@ -36,7 +36,7 @@ import { busyAfter, type Observed, whenIdle } from './system/quiescence.ts';
 import { openRecord } from './system/record.ts';
 import type { Stopped, System } from './system/running-system.ts';
 import { haltForShutdown, shutDown } from './system/shutdown.ts';
-import { isAlive } from './system/stopping.ts';
+import { heldIn, isAlive } from './system/stopping.ts';
 import { Supervision } from './system/supervision.ts';
 import type { ThreadEvent } from './system/thread.ts';
 import type { End, Thread, ThreadExit } from './system/threads.ts';
@@ -126,6 +126,7 @@ class Running {
       report: (event) => this.report(this.deciders.explain(event)),
       unread: (member, count) => this.letters.unread(member, count),
       left: (members) => this.children.left(members),
+      endDrain: (member) => this.drains.end(member),
       stuck: (member) => this.stuck(member.place.thread),
       broken: (error) => this.log('error', `the supervision has failed: ${error.stack}`),
       direct: (group, failure) => this.deciders.ask(this.population.census.root, group, failure),
@@ -206,7 +207,7 @@ class Running {
       deadLetters: () => this.letters.all(),
       inside: this.inside,
       kill: (path) => this.kill(path),
-      held: () => this.held(),
+      held: () => heldIn(this.population),
       // As the handler of a signal, `stop` is called with the signal's name.
       stop: ((child?: Address) =>
         !child || /^SIG[A-Z\d]+$/.test(String(child))
@@ -338,11 +339,6 @@ class Running {
     }
     const { reason, error } = known ?? exit;
     this.supervision.died(inside, reason, error);
-  }
-
-  private held(): readonly string[] {
-    const threads = this.population.threads().filter((t) => t.clings());
-    return threads.flatMap((t) => this.population.residents(t.index).map((m) => m.place.path));
   }
 
   private stuck(thread: number): void {

@@ -8,6 +8,12 @@ export const isAlive = (m: Member): boolean => m.state === 'running' || m.state 
 
 const needsThread = (m: Member): boolean => isAlive(m) || m.state === 'stopping';
 
+/** The paths of the actors whose threads keep the process from exiting. */
+export const heldIn = (population: Population): readonly string[] => {
+  const threads = population.threads().filter((t) => t.clings());
+  return threads.flatMap((t) => population.residents(t.index).map((m) => m.place.path));
+};
+
 /** The closings under way on a thread, each of which ends within its time limit. A neighbour's failure must not cut them short. */
 export const closingsOn = oncePer((_: Thread) => new Set<Promise<boolean>>());
 

@@ -39,6 +39,8 @@ export type SupervisionListener = {
   readonly report: (event: RuntimeEvent) => void;
   /** Messages that nobody will read any more. */
   readonly unread: (member: Member, count: number) => void;
+  /** Ends the wait for a dead actor's drain. Returns false if it was not being stopped. */
+  readonly endDrain: (member: Member) => boolean;
   readonly stuck: (member: Member) => void;
   /** The supervision itself has failed. */
   readonly broken: (error: Error) => void;
@@ -161,7 +163,8 @@ export class Supervision {
     for (const m of alive) if (!isFailure(reason) && this.newcomers.has(m)) this.started(m, false);
     const isNew = (m: Member): boolean =>
       this.newcomers.fail(m, new Error(`${m.place.path} ended while it started`));
-    const fresh = alive.filter((m) => !isNew(m) && !isRemote(m) && !this.stops.isRemoved(m));
+    const isLeaving = (m: Member): boolean => this.on.endDrain(m) || this.stops.isRemoved(m);
+    const fresh = alive.filter((m) => !isNew(m) && !isRemote(m) && !isLeaving(m));
     // Each supervisor is notified of its own children.
     const families = [...Map.groupBy(fresh, (m) => parentOf(m.place.path)).values()];
     for (const m of alive) m.state = 'failed';

@@ -202,3 +202,13 @@ test.each([
   await stopping;
   expect(numbersOf(system, 'g.a')?.counters.saved).toBe(1);
 });
+
+test('a child whose thread dies while it drains is no failure for its supervisor', async () => {
+  await begin([host(), { ...group(), intensity: { restarts: 0, periodS: 10 } }]);
+  await start('a', { ...DRAINS, thread: 'own' });
+  await hold('g.a', 'close', () => system.stop(to('g.a')));
+  await system.kill('g.a');
+  await system.stop(to('g.a'));
+  const course = system.seen.filter(({ kind }) => kind === 'crash' || kind === 'escalated');
+  expect(course).toMatchObject([{ kind: 'crash' }]);
+});
