@@ -330,6 +330,8 @@ class Running {
     // An actor may have finished its start after the end of its thread was asked for. One that is still starting fails by itself.
     const late = inside.filter((m) => m.state === 'running' && !this.supervision.halted);
     if (exit.why === 'asked') return this.supervision.died(late, 'crash', 'its thread was ended');
+    // No crash is reported for an actor that was being stopped, so only this line says that its closing was cut off.
+    if (inside.length === 0 && exit.why === 'killed' && exit.error) this.log('warn', exit.error);
     if (inside.length === 0) return;
     if (known === undefined) {
       const atMs = unixMs();

@@ -20,7 +20,7 @@ import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
 import { CLOSE_MS, dropFolders, type Member } from './member.ts';
 import { Misfits } from './misfits.ts';
 import type { Population } from './population.ts';
-import { drainOne } from './shutdown.ts';
+import { budgetOf, drainOne } from './shutdown.ts';
 import { closedAfterCrash } from './stopping.ts';
 import type { Supervision } from './supervision.ts';
 import { groupAt } from './supervision-tree.ts';
@@ -236,9 +236,7 @@ export class Children {
     const { root } = this.population.census;
     const byFirst = new Map(inner.reverse().map((one) => [one.members[0]!, one]));
     await inTurns(root, [...byFirst.keys()], (first) => this.end(byFirst.get(first)!));
-    await inTurns(root, members, (m) =>
-      drainOne(this.population, m, Number.POSITIVE_INFINITY, this.on.drained),
-    );
+    await inTurns(root, members, (m) => this.drain(m));
     await this.supervision.remove(members);
     // An io that is still closing may write into its folder.
     await Promise.all(members.map((m) => closedAfterCrash(this.population, m)));
@@ -254,6 +252,13 @@ export class Children {
       this.leaving.delete(place.path);
       this.on.heardOut(place.path);
     }
+  }
+
+  private async drain(m: Member): Promise<void> {
+    if (await drainOne(this.population, m, Number.POSITIVE_INFINITY, this.on.drained)) return;
+    // A crash has its own report, and a shutdown lists the actor as late.
+    if (m.state === 'running' && budgetOf(m) > 0 && !this.supervision.halted)
+      this.on.warn(`${m.place.path} did not finish its work within its shutdownMs, and is stopped`);
   }
 
   /** Nobody waits for the io of a `brutal_kill` actor, so on a thread that lives on it may still be closing and need its folder. */

@@ -86,7 +86,7 @@ export type ShutdownReport = {
   readonly elapsedMs: number;
 };
 
-const budgetOf = (member: Member): number =>
+export const budgetOf = (member: Member): number =>
   member.spec.shutdownMs === 'brutal_kill' ? 0 : member.spec.shutdownMs;
 
 const hasCrashed = (member: Member): boolean => member.state === 'failed';

@@ -212,3 +212,14 @@ test('a child whose thread dies while it drains is no failure for its supervisor
   const course = system.seen.filter(({ kind }) => kind === 'crash' || kind === 'escalated');
   expect(course).toMatchObject([{ kind: 'crash' }]);
 });
+
+test.each([
+  ['drain', DRAINS, 'g.a did not finish its work'],
+  ['close', {}, 'g.a failed to close'],
+])('the log names a stopped child whose %s is cut short', async (_, more, text) => {
+  await begin([host(), group()]);
+  await start('a', { ...more, thread: 'own', shutdownMs: 50 });
+  order('g.a', 'close', HOLD);
+  await system.stop(to('g.a'));
+  expect(system.seen.flatMap((e) => (e.kind === 'log' ? e.text : [])).join()).toContain(text);
+});
