@@ -114,7 +114,9 @@ const receiversOf = (found: Found, message: Message, { population, loadOf, turns
   const { route, by = '' } = found.pool;
   const key = (message as { readonly [field: string]: unknown } & Message)[by];
   const last = turns.get(all[0]!) ?? -1;
-  const runs = (k: number): boolean => all[k]!.state === 'running';
+  // Only the register shows a restart that the member's thread carries out by itself.
+  const runs = (k: number): boolean =>
+    all[k]!.state === 'running' && population.register.life(all[k]!.place.index) === 'up';
   const isUsable = all.some((_, k) => runs(k)) ? runs : isThere;
   // A key stays with its member while that restarts.
   const at =

@@ -223,3 +223,16 @@ test.each([
   await system.stop(to('g.a'));
   expect(system.seen.flatMap((e) => (e.kind === 'log' ? e.text : [])).join()).toContain(text);
 });
+
+test.each(['least-loaded', 'round-robin'] as const)(
+  'the program skips a pool member that its own thread is restarting: %s',
+  async (route) => {
+    await begin([host(), { ...supervisor('g', [line('a'), line('b')]), pool: { route } }]);
+    await hold('g.a', 'open', () => system.tell(to('g.a'), { kind: 'fall' }));
+    await heard();
+    await system.tell(to('g'), { kind: 'end' });
+    order('g.a', 'open', GO);
+    await until(() => opened('g.a') + opened('g.b') === 4);
+    expect(opened('g.b')).toBe(2);
+  },
+);
