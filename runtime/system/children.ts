@@ -91,6 +91,8 @@ export class Children {
     const { under = parentOf(from) } = child;
     const path = joinPath(under, child.name);
     const before = this.lineAt(path);
+    // Watchers and the program hear of a permanent end before supervision reports it here.
+    if (before?.isStarted) this.left(before.members.filter((m) => this.population.isGone(m)));
     if (before !== undefined && before.ending === undefined) {
       return { ...err('name-taken' as const), reason: `${path} is there already` };
     }

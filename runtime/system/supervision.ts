@@ -161,8 +161,9 @@ export class Supervision {
     if (alive.length === 0) return;
     // An actor that stops itself has started, even if the report of its end overtakes the answer to its start.
     for (const m of alive) if (!isFailure(reason) && this.newcomers.has(m)) this.started(m, false);
+    const cause = error && `: ${error}`;
     const isNew = (m: Member): boolean =>
-      this.newcomers.fail(m, new Error(`${m.place.path} ended while it started`));
+      this.newcomers.fail(m, new Error(`${m.place.path} ended while it started${cause}`));
     const isLeaving = (m: Member): boolean => this.on.endDrain(m) || this.stops.isRemoved(m);
     const fresh = alive.filter((m) => !isNew(m) && !isRemote(m) && !isLeaving(m));
     // Each supervisor is notified of its own children.

@@ -265,3 +265,22 @@ test(`whatever is started, stopped and crashed at once: every call ends, and the
   expect(paths()).toEqual(['host']);
   expect(said().filter((text) => !text.startsWith('crash report'))).toEqual([]);
 });
+
+test('the name of a child is free as soon as its end is reported', async () => {
+  await start('ada', { restart: 'transient' });
+  const again = new Promise((done) =>
+    system.events.subscribe(({ kind }) => kind === 'ended' && done(start('ada'))),
+  );
+  await run(system, 'ada', ({ fx }) => fx.stop('normal'));
+  expect(await again).toMatchObject({ ok: true });
+  expect(await who(system, 'ada')).toBe('ada');
+});
+
+test('a start names the error that has ended its thread', async () => {
+  const code = `import actor from '${fixture('scripted')}';
+    const io = () => new Promise(() => setImmediate(() => { throw new Error('port in use'); }));
+    export default { ...actor, io };`;
+  const module = `data:text/javascript,${encodeURIComponent(code)}`;
+  const reason = expect.stringContaining('port in use');
+  expect(await start('ada', { module, thread: 'own' })).toMatchObject({ reason });
+});
