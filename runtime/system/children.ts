@@ -43,6 +43,8 @@ type Line = {
   readonly path: string;
   /** Empty until the child is added to the tree. */
   members: readonly Member[];
+  /** Set when the child is added to the tree. An empty group has no members even then. */
+  isAdmitted?: true;
   /** Settles when the child's modules have loaded or the loading has failed. */
   loading?: Promise<unknown>;
   isStarted?: true;
@@ -188,7 +190,9 @@ export class Children {
     this.checkWanted(line);
     this.checkOpen(under);
     line.members = this.population.census.admit(under, this.kept(spec, under));
+    line.isAdmitted = true;
     const begun = this.supervision.add(line.members);
+    if (line.members.length === 0) return { begun: Promise.resolve() };
     begun.catch(() => {}); // If the loading fails as well, the loading error is reported.
     const addressed = line.members.filter((m) => m.place.actor === of.name);
     if (addressed.length === 0) throw new TypeError(`${line.path} has no ${of.name}`);
@@ -204,8 +208,8 @@ export class Children {
   }
 
   private checkOpen(group: string): void {
-    const isEnding = ({ path, members, ending }: Line): boolean =>
-      ending !== undefined && members.length > 0 && isAtOrBelow(path, group);
+    const isEnding = ({ path, isAdmitted, ending }: Line): boolean =>
+      ending !== undefined && isAdmitted === true && isAtOrBelow(path, group);
     if (this.supervision.hasEnded(group) || [...this.lines].some(isEnding)) {
       throw new Refusal('no-such-group', `${group} has ended`);
     }
@@ -231,15 +235,17 @@ export class Children {
     line.stopped.reject(stoppedEarly(line.path));
     await Promise.allSettled([line.loading]);
     const { path, members } = line;
-    if (members.length === 0) return;
+    if (!line.isAdmitted) return;
     const inner = [...this.lines].filter(
-      (one) => one.members.length > 0 && one.path.startsWith(`${path}.`),
+      (one) => one.isAdmitted && one.path.startsWith(`${path}.`),
     );
     const { root } = this.population.census;
-    const byFirst = new Map(inner.reverse().map((one) => [one.members[0]!, one]));
+    const withActors = inner.filter((one) => one.members.length > 0);
+    const byFirst = new Map(withActors.reverse().map((one) => [one.members[0]!, one]));
     await inTurns(root, [...byFirst.keys()], (first) => this.end(byFirst.get(first)!));
+    for (const one of inner) await this.end(one); // Only empty groups are left.
     await inTurns(root, members, (m) => this.drain(m));
-    await this.supervision.remove(members);
+    if (members.length > 0) await this.supervision.remove(members);
     // An io that is still closing may write into its folder.
     await Promise.all(members.map((m) => closedAfterCrash(this.population, m)));
     // The system's shutdown stops all actors that are still in the tree, and their threads.
@@ -247,7 +253,7 @@ export class Children {
     this.dropFoldersOf(line);
     for (const { place } of members) this.leaving.add(place.path);
     this.on.removed(this.population.census.remove(path));
-    this.supervision.forget(members);
+    this.supervision.forget(path);
     this.left(members);
     await this.vacancies.add(members);
     for (const { place } of members) {

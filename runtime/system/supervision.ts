@@ -136,10 +136,10 @@ export class Supervision {
     await this.between(() => this.clear(members, false));
   }
 
-  /** Called when the child that contained these actors has left the tree. */
-  forget(members: readonly Member[]): void {
-    this.judgement.forget(lineOf(members));
-    this.learn(parentOf(lineOf(members)));
+  /** Called when the child at this path has left the tree. */
+  forget(path: string): void {
+    this.judgement.forget(path);
+    this.learn(parentOf(path));
   }
 
   /** Starts every actor in its turn. `first` tracks the progress. */

@@ -284,3 +284,16 @@ test('a start names the error that has ended its thread', async () => {
   const reason = expect.stringContaining('port in use');
   expect(await start('ada', { module, thread: 'own' })).toMatchObject({ reason });
 });
+
+test('an empty group can be started, outlives its children, and ends with all that is in it', async () => {
+  for (let round = 0; round < 2; round++) {
+    for (const under of ['', 'g'])
+      expect((await system.start(scripted, { name: 'g', under, children: [] })).ok).toBe(true);
+    await start('ada', { under: 'g.g' });
+    await system.stop(to('g.g.ada'));
+    expect((await start('bob', { under: 'g.g' })).ok).toBe(true);
+    await system.stop(to('g'));
+    expect(system.tree().children).toHaveLength(1);
+    expect(paths()).toEqual(['host']);
+  }
+});
