@@ -137,6 +137,7 @@ class Running {
       load: (line) => this.deciders.load(line),
       removed: (members) => {
         this.letters.keep(members);
+        for (const member of members) this.tells.update(member);
         for (const { place } of members) this.record.forget(place.path);
       },
       heardOut: (path) => this.witness.forget(path),

@@ -1,6 +1,6 @@
 /** What a stop of the system does to messages that are under way. */
 import { filter, firstValueFrom } from 'rxjs';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type RuntimeEvent, startSystem } from '#runtime/library.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from './driver.ts';
@@ -96,4 +96,19 @@ test('an actor that has stopped itself and waits for room is not asked to drain'
   await system.inside.resume('host');
   await stopped;
   expect(numbersOf(system, 'speaker')!.counters.drain).toBeUndefined();
+});
+
+test('the unread tells of the program are counted when the stop of their child resolves', async () => {
+  const system = await startSystem({ dataDir: folder.path, spares: 0, children: [] }, () => {});
+  await system.start(scripted, scriptedLine('deaf'));
+  await system.inside.suspend('deaf');
+  // The periodic check of waiting tells must not be what counts them.
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(async () => {
+    vi.useRealTimers();
+    await system.stop();
+  });
+  await system.tell(to('deaf'), note(1));
+  await system.stop(to('deaf'));
+  expect(system.deadLetters().total).toBe(1);
 });
