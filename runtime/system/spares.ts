@@ -60,15 +60,16 @@ export class Spares {
     return this.ready.length;
   }
 
-  /** Takes a ready spare that has the current environment, if there is one. Call `fill` to replace it. */
+  /** Takes a ready spare that has the current environment, if there is one. It is replaced in the next lull. */
   take(): Blank | undefined {
     const spare = this.ready.shift();
-    spare?.release();
-    if (spare === undefined || spare.env === JSON.stringify(process.env)) return spare?.blank;
+    if (spare === undefined) return undefined;
+    spare.release();
+    this.fill();
+    if (spare.env === JSON.stringify(process.env)) return spare.blank;
     // Its modules may have read the old values, so it cannot be brought up to date.
     spare.blank.worker.on('error', () => {}); // Nothing depends on this thread any more.
     void spare.blank.worker.terminate();
-    this.fill();
     return this.take();
   }
 

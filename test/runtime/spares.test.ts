@@ -7,6 +7,7 @@ import { expect, type TestContext, test, vi } from 'vitest';
 import { startSystem } from '#runtime/library.ts';
 import { Spares } from '#runtime/system/spares.ts';
 import { type Blank, bootThread } from '#runtime/system/threads.ts';
+import { marked } from '#runtime/thread/posts.ts';
 import { actor, type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
 
@@ -76,6 +77,20 @@ test('after a start they come later; who asks for one before that gets it at onc
   } finally {
     vi.useRealTimers();
   }
+});
+
+test('a spare is replaced although no restart has taken it', ({ onTestFinished }) => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const worker = new EventEmitter();
+  const boot = vi.fn(() => ({ worker }) as Blank);
+  const spares = new Spares(1, boot, () => {});
+  spares.fill();
+  vi.advanceTimersByTime(30_000);
+  worker.emit('message', marked(undefined));
+  expect(spares.take()).toBeDefined();
+  vi.advanceTimersByTime(30_000);
+  expect(boot).toHaveBeenCalledTimes(2);
 });
 
 test.each(['thrown', 'emitted'])(
