@@ -50,6 +50,7 @@ export type TreeNode = {
   readonly facts?: { readonly [name: string]: string };
   /** The latest values of the actor's gauges. */
   readonly gauges?: { readonly [name: string]: number };
+  /** The entry of another node has them too: that node's children whose addresses have arrived here. */
   readonly children?: readonly TreeNode[];
 };
 

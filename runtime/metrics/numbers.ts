@@ -4,6 +4,7 @@
  */
 import type { Figure, TreeNode } from '../actor.ts';
 import type { DeadLetters } from '../events.ts';
+import { programPath } from '../remote/spread.ts';
 import type { SupervisorSpec } from '../spec.ts';
 import { joinPath } from '../system/directory.ts';
 import type { Member } from '../system/member.ts';
@@ -162,6 +163,20 @@ const placeOf = (children: readonly TreeNode[]): Pick<TreeNode, 'at'> => {
   return at !== undefined && children.every((c) => c.at === at) ? { at } : {};
 };
 
+/** The children of another node whose addresses have arrived here. They share the metrics of that node's program, so none are shown. */
+const proxiesOf = (population: Population, { place }: Member): Pick<TreeNode, 'children'> => {
+  const { at } = place;
+  if (at === undefined || place.path !== programPath(at)) return {};
+  const proxies = population.census.proxies().filter((proxy) => proxy.place.at === at);
+  const children = proxies.map((proxy): TreeNode => {
+    const { path, actor } = proxy.place;
+    const name = path.slice(place.path.length + 1);
+    const [state, mailboxDepth] = [shownState(population, proxy), population.depth(proxy)];
+    return { name, path, kind: 'actor', actor, at, state, restarts: 0, mailboxDepth };
+  });
+  return children.length > 0 ? { children } : {};
+};
+
 export const treeOf = (
   population: Population,
   facts: Facts,
@@ -189,6 +204,7 @@ export const treeOf = (
       ...(n.suspended ? { suspended: true as const } : {}),
       ...(Object.hasOwn(facts, own) ? { facts: facts[own]! } : {}),
       gauges: n.gauges,
+      ...proxiesOf(population, member),
     };
   });
   return {

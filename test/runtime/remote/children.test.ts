@@ -1,5 +1,6 @@
 /** The address of a child that was started at run time works on the node to which it is sent. */
 import { afterAll, afterEach, expect, test } from 'vitest';
+import { treeText } from '#runtime/cli/tree.ts';
 import { until } from '#test/kit/actors/system.ts';
 import type { Any } from './session.ts';
 import { moduleOf, pathOf, run, seen, startSessions, to } from './sessions.ts';
@@ -48,6 +49,14 @@ test('tells, questions and deliveries reach the child, and not its namesake on t
     ...numbered('load', 200),
     ...numbered('note', 200),
   ]);
+});
+
+test('the tree lists the child of another node until it has ended', async () => {
+  const far = await startFar('tim');
+  expect(await pathOf(home, far)).toBe('tim');
+  expect(treeText(home.tree())).toMatch(/─ tim@\w+ {2}reached, at away/);
+  await away.stop(to('tim'));
+  await until(() => !treeText(home.tree()).includes('tim@'));
 });
 
 test('an address works on a third node, and is a plain path again on its own', async () => {
