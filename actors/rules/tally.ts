@@ -18,8 +18,17 @@ export const newTally = (windowMs: number, keysMax: number): Tally => ({
   events: newCrowdedLru(),
 });
 
+const mostWithin = (windowMs: number, timesMs: readonly number[]): number => {
+  const sorted = new Float64Array(timesMs).sort();
+  let most = 0;
+  for (let last = 0; last < sorted.length; last += 1) {
+    if (sorted[last]! - sorted[last - most]! <= windowMs) most += 1;
+  }
+  return most;
+};
+
 /**
- * Adds an event and returns how many the key has within `windowMs` of it. The others are kept, because a flow counts at its start and
+ * Adds an event and returns the key's count in the fullest window that contains it. The others are kept, because a flow counts at its start and
  * arrives at its end, so long and short flows take turns.
  */
 export const tally = (counts: Tally, key: string, timeMs: number): number => {
@@ -28,6 +37,14 @@ export const tally = (counts: Tally, key: string, timeMs: number): number => {
   const isNear = (at: number): boolean => Math.abs(timeMs - at) <= counts.windowMs;
   admit(counts.events, key, events, counts.keysMax, (others) => isNear(others.at(-1)!));
   let near = 0;
-  for (const at of events) if (isNear(at)) near += 1;
-  return near;
+  let firstMs = timeMs;
+  let lastMs = timeMs;
+  for (const at of events) {
+    if (!isNear(at)) continue;
+    near += 1;
+    if (at < firstMs) firstMs = at;
+    if (at > lastMs) lastMs = at;
+  }
+  if (lastMs - firstMs <= counts.windowMs) return near;
+  return mostWithin(counts.windowMs, events.filter(isNear));
 };

@@ -25,3 +25,9 @@ test('long flows, which count at their start, add up among clients that come onc
   });
   expect(ofBot.at(-1)).toBe(10);
 });
+
+test('a flow that arrives late does not join the windows before and after it', () => {
+  const counts = newTally(60_000, 2);
+  const startsS = [0, 1, 2, 110, 111, 55, 60];
+  expect(startsS.map((at) => tally(counts, 'a', at * 1000))).toEqual([1, 2, 3, 1, 2, 4, 5]);
+});
