@@ -6,6 +6,7 @@ import { floatsOf, flowLastMs, WINDOW } from '#proto/flow-batch.ts';
 import { type HomeNetworks, homeNetworksIn } from '#proto/home-networks.ts';
 import { THREAT_COUNT, type Threat } from '#proto/threats.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
+import type { EnsembleConfig } from './config.ts';
 import { type Finding, type Findings, findingAt, findingsIn } from './findings.ts';
 import { COUNTED_AT } from './flow-times.ts';
 import { ENGINES, type Engine, type ensemble } from './protocol.ts';
@@ -34,6 +35,8 @@ export type Pending = {
   readonly isFileEnd: boolean;
   /** The verdict is undefined if the engine abstained. */
   readonly verdicts: Map<Engine, Verdict | undefined>;
+  /** The batch no longer waits for these engines, but hears them until it is decided. */
+  readonly overdue: Set<Engine>;
   expired: boolean;
 };
 
@@ -54,8 +57,16 @@ export const pendingOf = (message: BatchMessage): Pending => ({
   isRecorded: message.isRecorded === true,
   isFileEnd: message.fileEnd === true,
   verdicts: new Map(),
+  overdue: new Set(),
   expired: false,
 });
+
+/** Parses telemetry's name for the input of an epoch, such as `pcap:scan.pcap.gz` or `synthetic`. */
+export const citationOf = (capture: string): EnsembleConfig['capture'] => {
+  const colon = capture.indexOf(':');
+  if (colon === -1) return { source: capture, path: '' };
+  return { source: capture.slice(0, colon), path: capture.slice(colon + 1, colon + 257) };
+};
 
 /** A topic and a table keep what has not been read, as a recording does. */
 const KEEPING_SOURCES: ReadonlySet<string> = new Set(['kafka', 'postgres']);

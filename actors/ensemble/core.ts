@@ -17,6 +17,7 @@ import { THREATS } from '#proto/threats.ts';
 import type { Address, Answered, Core, Effects, Listing, MessagesTo } from '#runtime/actor.ts';
 import {
   type BatchMessage,
+  citationOf,
   isLive,
   newestMsOf,
   type Pending,
@@ -43,10 +44,18 @@ import {
 import { ENGINES, type Engine, type ensemble } from './protocol.ts';
 import { newRecall } from './recall.ts';
 
+/** The batch stops waiting for the engine `only`, or for all engines if none is named. */
+type Deadline = {
+  readonly kind: 'deadline';
+  readonly epoch: number;
+  readonly seq: number;
+  readonly only?: Engine;
+};
+
 export type Self =
   | LearnedSelf
   | MessagesTo<typeof ensemble>
-  | { readonly kind: 'deadline'; readonly epoch: number; readonly seq: number }
+  | Deadline
   | { readonly kind: 'engineDown'; readonly engine: Engine }
   | { readonly kind: 'signerDown' }
   | { readonly kind: 'sendDue' }
@@ -117,13 +126,6 @@ const freshDeciding = (config: EnsembleConfig, crypto: Pick<Crypto, 'sha256'>): 
   crypto,
 });
 
-/** Parses telemetry's name for the input of an epoch, such as `pcap:scan.pcap.gz` or `synthetic`. */
-const citationOf = (capture: string): EnsembleConfig['capture'] => {
-  const colon = capture.indexOf(':');
-  if (colon === -1) return { source: capture, path: '' };
-  return { source: capture.slice(0, colon), path: capture.slice(colon + 1, colon + 257) };
-};
-
 const beginEpoch = (state: State, epoch: number, capture: string, fx: Fx): void => {
   for (const { seq } of state.pending) fx.cancel(deadlineKey(seq));
   const config = capture === '' ? state.config : { ...state.config, capture: citationOf(capture) };
@@ -190,7 +192,10 @@ const report = ({ config, incidents }: Deciding, batch: Pending, told: number, f
 
 const isComplete = (state: State, batch: Pending): boolean =>
   batch.expired ||
-  ENGINES.every((engine) => batch.verdicts.has(engine) || state.misses[engine] >= MISSES_MAX);
+  ENGINES.every(
+    (engine) =>
+      batch.verdicts.has(engine) || batch.overdue.has(engine) || state.misses[engine] >= MISSES_MAX,
+  );
 
 const decideReady = (state: State, fx: Fx): void => {
   while (state.pending[0] !== undefined && isComplete(state, state.pending[0])) {
@@ -214,10 +219,6 @@ const hear = (batch: Pending, engine: Engine, message: VerdictMessage): void => 
   batch.verdicts.set(engine, verdictOf(message, batch));
 };
 
-/** Sets the deadline after which the batch is decided without the missing verdicts. */
-const waitFor = ({ epoch }: State, seq: number, withinMs: number, fx: Fx): void =>
-  fx.after(withinMs, { kind: 'deadline', epoch, seq }, deadlineKey(seq));
-
 const onBatch = (state: State, message: BatchMessage, fx: Fx): void => {
   if (message.epoch < state.epoch) return;
   if (message.epoch > state.epoch) beginEpoch(state, message.epoch, message.capture, fx);
@@ -228,8 +229,9 @@ const onBatch = (state: State, message: BatchMessage, fx: Fx): void => {
   for (const verdict of state.early.filter(isOurs)) hear(batch, verdict.engine, verdict);
   state.early = state.early.filter((verdict) => !isOurs(verdict));
   const { deadlineMs, pendingMax } = state.config;
-  const { isRecorded } = batch;
-  waitFor(state, batch.seq, isRecorded ? RECORDED_DEADLINE_MS : deadlineMs, fx);
+  const { seq, isRecorded } = batch;
+  const withinMs = isRecorded ? RECORDED_DEADLINE_MS : deadlineMs;
+  fx.after(withinMs, { kind: 'deadline', epoch: state.epoch, seq }, deadlineKey(seq));
   const oldest = state.pending[0];
   // For a recording, telemetry itself limits the number of pending batches.
   if (!isRecorded && state.pending.length > pendingMax && oldest !== undefined) {
@@ -258,12 +260,14 @@ const onVerdict = (state: State, message: VerdictMessage, fx: Fx): void => {
   state.early.push({ ...message, ...kept });
 };
 
-const onDeadline = (state: State, epoch: number, seq: number, fx: Fx): void => {
+const onDeadline = (state: State, { epoch, seq, only }: Deadline, fx: Fx): void => {
   if (epoch !== state.epoch) return;
   const batch = state.pending.find((one) => one.seq === seq);
   if (batch === undefined) return;
-  batch.expired = true;
-  const missing = ENGINES.filter((engine) => !batch.verdicts.has(engine));
+  const missing = (only ? [only] : ENGINES).filter((engine) => !batch.verdicts.has(engine));
+  if (missing.length === 0) return;
+  if (only === undefined) batch.expired = true;
+  else batch.overdue.add(only);
   for (const engine of missing) state.misses[engine] += 1;
   fx.emit('batches_expired', 1);
   fx.log('warn', 'engines were late and abstain', { seq, engines: missing.join(' ') });
@@ -272,7 +276,7 @@ const onDeadline = (state: State, epoch: number, seq: number, fx: Fx): void => {
 
 /**
  * The batch that the engine was scoring is lost, while later ones are still in its mailbox. It may have been scoring several, so the
- * pending batches of a recording now get the normal deadline.
+ * pending batches of a recording now give this engine the normal deadline.
  */
 const onEngineDown = (state: State, engine: Engine, fx: Fx): void => {
   fx.after(WATCH_AGAIN_MS, { kind: 'watchAgain', who: engine }, `watch-${engine}`);
@@ -284,7 +288,8 @@ const onEngineDown = (state: State, engine: Engine, fx: Fx): void => {
   }
   decideReady(state, fx);
   for (const { seq, isRecorded } of state.pending) {
-    if (isRecorded) waitFor(state, seq, state.config.deadlineMs, fx);
+    const deadline: Deadline = { kind: 'deadline', epoch: state.epoch, seq, only: engine };
+    if (isRecorded) fx.after(state.config.deadlineMs, deadline, `${deadlineKey(seq)}-${engine}`);
   }
 };
 
@@ -377,7 +382,7 @@ export const ensembleCore = (
       case 'learned':
         return onLearned(state, message.result, fx);
       case 'deadline':
-        return onDeadline(state, message.epoch, message.seq, fx);
+        return onDeadline(state, message, fx);
       case 'published':
         return onPublished(state, message, fx);
       case 'engineDown':

@@ -172,3 +172,15 @@ test('the ends that a report names do not depend on which engine answers first',
   };
   expect(reportOf(['math', 'rules'])).toEqual(reportOf(['rules', 'math']));
 });
+
+test('a recording still waits for a slow engine after another one has crashed', () => {
+  const h = host({}, { isRecorded: true });
+  for (const seq of [1, 2]) {
+    h.batch(seq, windowOf(A));
+    h.says('rules', seq, 0.95);
+  }
+  for (const due of dueIn(h.step({ kind: 'engineDown', engine: 'math' }), LATE_MS)) h.step(due);
+  expect(h.state.pending).toHaveLength(2);
+  for (const seq of [1, 2]) h.says('ml', seq, 0.9);
+  expect(h.state.pending).toEqual([]);
+});
