@@ -5,7 +5,7 @@
 
 import { hex } from '#proto/bytes.ts';
 import { floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
-import { holds, newLru } from '#proto/lru.ts';
+import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import type { Threat } from '#proto/threats.ts';
 import type { MathConfig } from '../config.ts';
 import { type Customs, newCustoms } from '../forest/customs.ts';
@@ -110,6 +110,8 @@ export type Habits = {
   readonly tunnels: Tunnels;
   readonly customs: Customs;
   readonly reading?: Reading;
+  /** By flow, the newest findings in this recording. They are repeated if it is interrupted, because they may be unpublished. */
+  readonly found: Lru<string, readonly Accusation[]>;
   /** The latest end of a flow in capture time, s. */
   newestS: number;
   /** An earlier run counted the flows up to this time, s. They are skipped if the source repeats them after a restart. */
@@ -143,6 +145,7 @@ export const newHabits = ({ habitHostsMax, habitPairsMax }: MathConfig): Habits 
   guarded: newLru(),
   tunnels: newTunnels(habitPairsMax),
   customs: newCustoms(),
+  found: newLru(),
   newestS: 0,
   countedS: 0,
 });
@@ -158,8 +161,14 @@ export const resume = (config: MathConfig, habits: Habits, reading: Reading): Ha
   const relation = relationOf(habits, reading);
   if (relation === 'other') return { ...newHabits(config), reading };
   if (reading.first.beganS > habits.newestS) tick(habits.hosts.clock, reading.first, RESTART_S);
-  return { ...habits, reading, countedS: relation === 'repeats' ? habits.newestS : 0 };
+  if (relation === 'repeats') return { ...habits, reading, countedS: habits.newestS };
+  return { ...habits, reading, found: newLru(), countedS: 0 };
 };
+
+const FOUND_MAX = 4_096;
+
+const flowKey = ({ source, target, fromPort, toPort, beganS }: Contact): string =>
+  `${source}${target}${fromPort}>${toPort}@${beganS}`;
 
 const isCounted = (habits: Habits, { endedS }: Contact): boolean => {
   if (endedS > habits.countedS + LATE_MAX_S) habits.countedS = 0;
@@ -362,10 +371,19 @@ export const judgeHabits = (config: MathConfig, habits: Habits, batch: Flows): A
   for (let row = 0; row < batch.flows; row += 1) {
     accusations.push(...judgeFlow(habits, columns, row, vectors));
     const contact = contactOf(columns, row, vectors);
-    if (contact === undefined || isCounted(habits, contact)) continue;
+    if (contact === undefined) continue;
+    if (isCounted(habits, contact)) {
+      const before = peek(habits.found, flowKey(contact)) ?? [];
+      accusations.push(...before.map((one) => ({ ...one, subject: row })));
+      continue;
+    }
     const hasJumped = tick(habits.hosts.clock, contact);
     habits.newestS = hasJumped ? contact.endedS : Math.max(habits.newestS, contact.endedS);
-    accusations.push(...judgeContact(config, habits, contact, row));
+    const found = judgeContact(config, habits, contact, row);
+    if (found.length > 0 && habits.reading?.isRecorded === true) {
+      touch(habits.found, flowKey(contact), found, FOUND_MAX);
+    }
+    accusations.push(...found);
   }
   return accusations;
 };

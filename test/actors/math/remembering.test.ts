@@ -187,7 +187,7 @@ test.each([
 test('a recording is gone on with where it was interrupted, and by the one that follows it', async () => {
   const all = calls(21, 60);
   const [start, rest] = [all.slice(0, 20), all.slice(20)];
-  expect(await foundBy([start, RECORDED], [all, WHOLE])).toEqual([1, 1]);
+  expect(await foundBy([start, RECORDED], [all, WHOLE])).toEqual([1, 2]);
   expect(await foundBy([start, WHOLE], [rest, WHOLE])).toEqual([1, 1]);
 });
 
@@ -268,4 +268,10 @@ test('one I/O error does not cost the habits, and a lasting one does not prevent
   (await live(folder)).end();
   expect((await failingOnce('readFileSync', folder, () => live(folder))).warnings).toEqual([]);
   expect((await shortOfFiles(folder, () => live(folder), 'EIO')).warnings).toHaveLength(1);
+});
+
+test('the findings of an interrupted recording come again, as they may be unpublished', async () => {
+  const all = calls(20, 60);
+  expect(await foundBy([all, RECORDED], [all, RECORDED], [all, WHOLE])).toEqual([1, 1, 1]);
+  expect(await foundBy([all], [all])).toEqual([1, 0]);
 });
