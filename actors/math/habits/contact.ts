@@ -45,6 +45,8 @@ export type Contact = {
   /** The number of the initiator's segments with payload, and the number of pauses that the responder ended. */
   readonly upSegments: number;
   readonly wakes: number;
+  /** All packets of the initiator. Exporters and logs count only these, and their `upSegments` is NaN. */
+  readonly upPackets: number;
   readonly asks: Asks | undefined;
   /** The flow may be a beacon: it is not recognisable as DNS, fails `isStated`, and does not go to a routinely polled port. */
   readonly isCall: boolean;
@@ -169,6 +171,7 @@ export const contactOf = (
     upBytes,
     downBytes,
     upSegments: vectors[first + F.fwd_act_data_pkts] ?? 0,
+    upPackets: get.forwardPackets(view, row),
     wakes: get.wakes(view, row),
     fromPort: get.sourcePort(view, row),
     toPort,

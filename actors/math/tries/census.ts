@@ -28,6 +28,8 @@ export const CENSUS_PORTS: readonly number[] = [...DIRECTORY, ...SHARES];
 const TOLD_BYTES_MIN = 200_000;
 /** Enumeration transfers no files, so its connections are small. */
 const ASKED_BYTES_MAX = 20_000;
+/** Three encrypted SMB echoes fit in this. Opening a pipe, binding to it and asking for the shares do not. */
+const IDLE_BYTES_MAX = 400;
 export const CENSUS_HOSTS = 12;
 const HOSTS_KEPT = 64;
 
@@ -51,6 +53,7 @@ export const takeStock = ({ stocks }: Census, contact: Contact): number | undefi
     return undefined;
   }
   if (!SHARES.has(toPort) || upBytes + downBytes > ASKED_BYTES_MAX) return undefined;
+  if (contact.isLater && upBytes <= IDLE_BYTES_MAX) return undefined;
   const stock = peek(stocks.settled, source);
   if (stock === undefined || !isRecent(stock.readS, beganS)) return undefined;
   renew(stock.asked, target, beganS, HOSTS_KEPT);

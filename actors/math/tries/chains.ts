@@ -78,8 +78,9 @@ const add = (chains: Chains, contact: Contact): Session => {
 
 /** Returns the length of the login chain, if it reaches the limit. Later sessions of a chain may end first. */
 export const goThrough = (chains: Chains, contact: Contact): number | undefined => {
-  const { toPort, beganS, endedS, upSegments } = contact;
-  if (!PORTS.has(toPort) || endedS - beganS < LASTING_MIN_S || upSegments < SEGMENTS_MIN) {
+  const { toPort, beganS, endedS, upSegments, upPackets } = contact;
+  const segments = Number.isNaN(upSegments) ? upPackets : upSegments;
+  if (!PORTS.has(toPort) || endedS - beganS < LASTING_MIN_S || segments < SEGMENTS_MIN) {
     return undefined;
   }
   const session = add(chains, contact);

@@ -29,6 +29,8 @@ export type Flow = {
   /** Pauses that the called side ended, and segments with payload of the caller. */
   readonly wakes?: number;
   readonly segments?: number;
+  /** Packets in each direction. */
+  readonly packets?: number;
   /** The domain of a question to a name server, as a number; it does not exist. */
   readonly lostDomain?: number;
   /** A question for a new name of so many characters, below a domain that exists. */
@@ -65,6 +67,7 @@ export const batchOf = (flows: readonly Flow[]) => {
         context = 0,
         wakes = 0,
         segments = 9,
+        packets = 5,
         lostDomain,
         name,
         path = 0,
@@ -94,8 +97,8 @@ export const batchOf = (flows: readonly Flow[]) => {
       set.lastUs(view, row, (BEGAN_S + atS + 0.2) * 1e6);
       set.destinationPort(view, row, port);
       set.protocol(view, row, 6);
-      set.packets(view, row, 10);
-      set.forwardPackets(view, row, 5);
+      set.packets(view, row, 2 * packets);
+      set.forwardPackets(view, row, packets);
       set.handshake(view, row, HANDSHAKES.indexOf('complete'));
       set.marks(view, row, marks);
       set.closeReason(view, row, CLOSE_REASONS.indexOf(closed));

@@ -359,3 +359,22 @@ test('pings that a restarted source repeats count once', () => {
   };
   expect([0, 0, 130].map(accusedAt)).toEqual([0, 0, 1]);
 });
+
+test('the keep-alives of open SMB sessions are no enumeration, but requests in them are', () => {
+  const read: Flow = { atS: 1, to: SERVER, port: 389, down: 900_000 };
+  const part = { atS: 10, port: 445, isLater: true };
+  const parts = (up: number): Flow[] =>
+    Array.from({ length: 12 }, (_, i) => ({ ...part, to: `10.0.0.${i + 100}`, up }));
+  expect(judge([read, ...parts(144)])).toEqual([]);
+  expect(judge([read, ...parts(700)])).toHaveLength(1);
+});
+
+test('flow records with too few packets for a login form no chain', () => {
+  const chain = (packets: number): Flow[] =>
+    [3, 2, 1].map((k) => ({
+      ...{ atS: 20 * k, from: `10.0.0.${k}`, to: `10.0.0.${k + 1}`, port: 22 },
+      ...{ segments: Number.NaN, packets },
+    }));
+  expect(judge(chain(5), [], false, 90)).toEqual([]);
+  expect(judge(chain(40), [], false, 90)).toHaveLength(1);
+});
