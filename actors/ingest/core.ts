@@ -80,7 +80,7 @@ const handle = (state: State, message: Self, fx: Fx, atMs: number): void => {
     case 'signed':
       return postReports(state, message.reports, fx);
     case 'take':
-      return take(state, message, fx);
+      return take(state, message, fx, atMs);
     case 'included':
       return included(state, message, fx, atMs);
     case 'catchingUp':

@@ -127,3 +127,10 @@ export const latestOf = ({ lateness, pool, chain }: State, atMs: number): number
   const hasStood = chain !== undefined && lateness.headMs < atMs - skewOf(chain);
   return hasStood && pool.byTx.size === 0 ? lateness.headMs : lateness.latestMs;
 };
+
+/**
+ * Whether a block has an old time that no waiting message needs, because the leader began it while the mempool was empty. Policies last
+ * from the time of their block, so one in this block could be over at once.
+ */
+export const isOutdated = ({ lateness, chain }: State, timeMs: number, atMs: number): boolean =>
+  chain !== undefined && lateness.latestMs === 0 && timeMs < atMs - skewOf(chain);

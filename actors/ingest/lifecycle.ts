@@ -11,7 +11,7 @@ import { BLOCK_TX_MAX, encodeTransactions } from '#proto/consensus/transaction.t
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
 import { bury, type Fault, finish, finishKnown } from './admission.ts';
 import { askForOrders, isCommitted } from './committed-orders.ts';
-import { latestOf, look, oldestOf } from './lateness.ts';
+import { isOutdated, latestOf, look, oldestOf } from './lateness.ts';
 import { best, type Entry, expire, remove } from './mempool.ts';
 import { forgetContent, forgetNonces } from './nonces.ts';
 import { reportUncommitted } from './reports.ts';
@@ -33,15 +33,16 @@ const RECHECK_MAX = 256;
  */
 const REFUSED_FOR_MS = 10_000;
 
-export const take = (state: State, message: Of<'take'>, fx: Fx): void => {
+export const take = (state: State, message: Of<'take'>, fx: Fx, atMs: number): void => {
   const count = Math.min(message.maxTransactions, BLOCK_TX_MAX);
   const { timeMs } = message;
   const skewMs = state.chain?.context.parameters.blockTimeSkewMs ?? 0;
+  const isUsable = !isOutdated(state, timeMs, atMs);
   const entries = best(
     state.pool,
     count,
     message.maxBytes,
-    ({ tsMs }) => timeMs === 0 || Math.abs(tsMs - timeMs) <= skewMs,
+    ({ tsMs }) => timeMs === 0 || (isUsable && Math.abs(tsMs - timeMs) <= skewMs),
   );
   const transactions = encodeTransactions(entries.map((entry) => entry.tx));
   fx.reply(message.replyTo, { transactions });

@@ -277,3 +277,16 @@ test('an old message that others outrank holds the clock back for one block afte
   expect(latestOf(node)).toBe(Number.POSITIVE_INFINITY);
   node.executor.close();
 });
+
+test('a new message is kept out of a block that was begun with the time of a standing clock', async () => {
+  const node = await start();
+  const { ingest } = node;
+  const headMs = node.parent.header.timeMs;
+  ingest.advance(headMs + 5 * MINUTE_MS + 2000 - ingest.driver.nowMs);
+  const begunMs = headerTime(headMs, ingest.driver.nowMs, latestOf(node));
+  ingest.message(policyTx({}, { tsMs: ingest.driver.nowMs - 3000 }));
+  expect(ingest.take(8, begunMs)).toHaveLength(0);
+  expect(agree(node)).toBe(1);
+  expect(ingest.driver.nowMs - node.parent.header.timeMs).toBeLessThan(MINUTE_MS);
+  node.executor.close();
+});
