@@ -26,7 +26,7 @@ import {
 import { subscription } from '#runtime/bus/subscription.ts';
 import type { DispatchConfig } from './config.ts';
 import { finish, openBlock, openCommit, progressOf, settle } from './jobs.ts';
-import { newest, prove, proven } from './proving.ts';
+import { askNewest, newest, prove, proven } from './proving.ts';
 import type { Commands, Fx, Self, Signed, State } from './state.ts';
 import { watch, watched } from './watching.ts';
 
@@ -170,6 +170,8 @@ const handle = (state: State, message: Self, fx: Fx): void => {
     case 'proven':
       proven(state, message, fx);
       return readOn(state, fx);
+    case 'askNewest':
+      return askNewest(message.job, fx);
     case 'newest':
       return newest(state, message, fx);
     case 'signed':

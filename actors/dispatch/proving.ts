@@ -20,10 +20,14 @@ import type { Fx, Job, PolicyNotice, Self, State } from './state.ts';
  */
 const DEADLINE_MS = 15_000;
 const AGAIN_MS = 100;
+const DAMAGED_AGAIN_MS = 1000;
 
 type Policy = NonNullable<Job['policy']>;
 
 const again = (job: string, fx: Fx): void => fx.after(AGAIN_MS, { kind: 'due', job }, job);
+
+export const askNewest = (job: string, fx: Fx): void =>
+  fx.ask(executor, { kind: 'head' }, { kind: 'newest', job }, DEADLINE_MS);
 
 /** Asks the executor for the policy's value and Merkle proof at the height of the anchor block. */
 const askState = (state: State, job: Job, policy: Policy, anchor: Uint8Array, fx: Fx): void => {
@@ -83,13 +87,18 @@ const noticeOf = (state: State, message: Proven, fx: Fx): PolicyNotice | undefin
     again(job.id, fx);
     return undefined;
   }
+  if (result.value.damaged === true) {
+    // The answer stays the same until a later block replaces the value.
+    fx.after(DAMAGED_AGAIN_MS, { kind: 'askNewest', job: job.id }, job.id);
+    return undefined;
+  }
   const decoded = decodeAnchor(anchor);
   if (!decoded.ok) throw new Error('an anchor that decoded a moment ago');
   const { stateRoot } = decoded.value.anchor;
   if (!equal(result.value.root, hashBytes(stateRoot))) {
     // The state of that block is not kept any more, or not committed here yet. The newest proof
     // serves as well.
-    fx.ask(executor, { kind: 'head' }, { kind: 'newest', job: job.id }, DEADLINE_MS);
+    askNewest(job.id, fx);
     return undefined;
   }
   const { found, value, proof } = result.value;

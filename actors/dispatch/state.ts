@@ -44,6 +44,7 @@ export type Self =
   | { readonly kind: 'readOn' }
   | { readonly kind: 'blocks'; readonly result: Answered<typeof executor, 'read'> }
   | { readonly kind: 'readAgain'; readonly result: Answered<typeof executor, 'read'> }
+  | { readonly kind: 'askNewest'; readonly job: string }
   | { readonly kind: 'due'; readonly job: string }
   | {
       readonly kind: 'proven';

@@ -355,3 +355,20 @@ test('the way of a policy from the chain to the topic, as a transcript', async (
     `),
   );
 });
+
+test('a policy whose value is damaged is asked for once a second, and published when it can be read', async () => {
+  const { chain, bus } = await world();
+  let asked = 0;
+  const ask: ExecutorHost['ask'] = (question) => {
+    const answer = chain.ask(question);
+    if (question.kind !== 'state' || ++asked > 5) return answer;
+    return { ...answer, found: false, root: new Uint8Array(0), damaged: true };
+  };
+  const host = await dispatchOf({ chain: { ...chain, ask }, bus }, leader, freshFolder());
+  grow(chain, undefined, [anomalyTx()]);
+  host.work();
+  host.advance(2500);
+  expect(asked).toBe(3);
+  host.advance(3000);
+  expect(policiesOn(bus)).toHaveLength(1);
+});
