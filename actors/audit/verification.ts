@@ -33,18 +33,22 @@ export type Check = {
   readonly result: () => Checked;
 };
 
-/** `knows` tests whether a key may sign. `fits` is called for each valid entry, with the hash of its line. */
+/**
+ * `knows` tests whether a key may sign. `fits` is called for each valid entry, with the hash of its line. `namedSeq` is the number in the
+ * name of the oldest file. It is not signed, so it only serves to name an invalid first line.
+ */
 export const checking = (
   crypto: Crypto,
   knows: (key: string) => boolean,
   fits: (seq: number, hash: string) => void,
+  namedSeq = 1,
 ): Check => {
   const keys = new Set<string>();
   let [count, firstSeq, lastSeq, head, fault] = [0, 0, 0, BEGINNING, ''];
   let before = BEGINNING;
   let forgotten: Forgotten | undefined;
   const faultOf = (text: string): string => {
-    const name = `entry ${lastSeq + 1}`;
+    const name = `entry ${count === 0 ? namedSeq : lastSeq + 1}`;
     const read = opened(text, crypto);
     if (!read.ok) return `${name} ${read.error}: it was altered`;
     const entry = read.value;
@@ -74,7 +78,8 @@ export const checking = (
     const isTold =
       forgotten !== undefined &&
       (last < forgotten.seq || (last === forgotten.seq && before === forgotten.hash));
-    return isTold ? '' : `entry 1 is missing: the log begins with entry ${firstSeq}`;
+    const missing = forgotten !== undefined && forgotten.seq < last ? forgotten.seq + 1 : 1;
+    return isTold ? '' : `entry ${missing} is missing: the log begins with entry ${firstSeq}`;
   };
   return {
     line: (text) => {

@@ -61,15 +61,17 @@ const check = async (
 ): Promise<Read> => {
   const wanted = new Set(others.map(({ seq }) => seq));
   const hashes = new Map<number, string>();
+  const segments = await segmentsIn(log);
   const { line, result } = checking(
     crypto,
     (key) => keys?.has(key) ?? true,
     (seq, hash) => {
       if (wanted.has(seq)) hashes.set(seq, hash);
     },
+    segments[0]?.firstSeq,
   );
   let [tornBytes, inserted] = [0, ''];
-  for (const { file } of await segmentsIn(log)) {
+  for (const { file } of segments) {
     const read = await linesIfKept(file);
     // The entry that accounts for the deletion may be in a file that was not listed yet.
     if (read === undefined) return check(log, keys, others);

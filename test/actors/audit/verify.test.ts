@@ -245,3 +245,17 @@ test('the log is found in the data folder of a validator or a site, which keep i
   const { code, err } = await commandLine('audit', 'list', data.path);
   expect([code, err]).toEqual([1, expect.stringContaining(inBranch('north'))]);
 });
+
+test('verify names the first entry that a rotated log should have kept', async () => {
+  const target = `1-2 ${hashOf(lines()[1]!, crypto)}`;
+  const log = await openLog(folder);
+  const forgetting = deed({ who: 'audit', action: 'audit.forget', target });
+  await log.append([entryOf(forgetting, COUNT + 1, 'n1')]);
+  await log.close();
+  const [third, ...rest] = lines().slice(2);
+  write(rest);
+  expect.soft((await verify()).err).toContain('entry 3 is missing: the log begins with entry 4');
+  write([third!.replace('ada', 'eve'), ...rest]);
+  renameSync(file, path.join(folder, '000000000003.jsonl'));
+  expect((await verify()).err).toContain('entry 3 has a signature that does not fit');
+});
