@@ -19,6 +19,8 @@ const DISPLACED =
 
 const UNREADABLE = 'the oldest file of the audit log cannot be read, so it is deleted later';
 
+const UNDELETED = 'a file that the audit log no longer needs cannot be deleted';
+
 const keyFile = (dataDir: string, key: string): string =>
   isAbsolute(key) ? key : join(dataDir, 'keys', key);
 
@@ -32,7 +34,8 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
     if (!port.deliver(message))
       throw new Error('the mailbox of audit has no room for its own result');
   };
-  const inbox = openInbox(port.dataDir, port.now);
+  const undeleted = (fault: unknown): void => port.log('warn', UNDELETED, { detail: `${fault}` });
+  const inbox = openInbox(port.dataDir, port.now, undeleted);
   let oldFault = '';
   // The entries are on disk, and old files can be deleted after a later write. A restart would only meet the same file again.
   const keepOld = (fault: unknown): undefined => {
@@ -77,7 +80,7 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
         const surplus = await log.surplus().catch(keepOld);
         deliver({ kind: 'written', surplus, head });
       },
-      forget: ({ upToSeq }) => log.forget(upToSeq),
+      forget: ({ upToSeq }) => log.forget(upToSeq).catch(undeleted),
       find: async ({ filter, replyTo }) => {
         const limit = Math.min(filter.limit, LISTED_MAX);
         const found = await newest(port.dataDir, { ...filter, limit });

@@ -41,7 +41,11 @@ const restOf = (letter: Letter, written: readonly string[]): Letter | undefined 
   return { name, deed: { ...deed, target: targets.slice(count).join(' ') } };
 };
 
-export const openInbox = (folder: string, now: () => number): Inbox => {
+export const openInbox = (
+  folder: string,
+  now: () => number,
+  onUndeleted?: (fault: unknown) => void,
+): Inbox => {
   const taken = new Set<string>();
   /** The request ids that are already in the log. Their inbox files remain if a crash prevented their deletion. */
   let written: readonly string[] | undefined;
@@ -50,8 +54,13 @@ export const openInbox = (folder: string, now: () => number): Inbox => {
   const discard: Inbox['discard'] = async (names) => {
     const inbox = await import('./inbox.ts');
     for (const name of names) {
-      inbox.discard(folder, name);
-      taken.delete(name);
+      try {
+        inbox.discard(folder, name);
+        taken.delete(name);
+      } catch (fault) {
+        // The file stays taken, so that it is not recorded again. The next start tries to delete it.
+        onUndeleted?.(fault);
+      }
     }
   };
   return {

@@ -74,6 +74,8 @@ type End = {
   hasLeftover?: boolean;
   /** Whether somebody else has changed the last file, so that the log continues in a new one. */
   isDisplaced?: boolean;
+  /** The files whose deletion is recorded but not done yet, the oldest first. */
+  undeleted?: readonly Segment[];
 };
 
 type Found = End & Pick<LogFile, 'lastSeq' | 'tornBytes'>;
@@ -177,7 +179,12 @@ const forget = async (upToSeq: number, end: End): Promise<void> => {
   const isOver = (k: number): boolean => (segments[k + 1]?.firstSeq ?? Infinity) <= upToSeq + 1;
   // Update the list first, because concurrent writes may start a new file or check for surplus files.
   end.segments = segments.filter((_, k) => !isOver(k));
-  for (const [k, { file }] of segments.entries()) if (isOver(k)) await rm(file, { force: true });
+  end.undeleted = [...(end.undeleted ?? []), ...segments.filter((_, k) => isOver(k))];
+  // A file that cannot be deleted keeps the later ones too, because a gap would look like tampering.
+  for (const segment of end.undeleted) {
+    await rm(segment.file, { force: true });
+    end.undeleted = end.undeleted.filter((one) => one !== segment);
+  }
 };
 
 /** Parses no line, because a damaged one must not stop the writing. Verification reports such lines. */

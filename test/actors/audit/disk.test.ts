@@ -322,3 +322,43 @@ test('a command is recorded though an old file of the log cannot be read', async
   const { take } = openInbox(folder, Date.now);
   expect(await shortOfFiles('000000000001.jsonl', take, 'EIO')).toHaveLength(1);
 });
+
+/** A folder stands in for a file that cannot be deleted, because that fails for root too. */
+const makeUndeletable = (file: string): void => {
+  rmSync(file);
+  mkdirSync(file);
+};
+
+test('a command whose file cannot be deleted is delivered once, and the other files are deleted', async () => {
+  const mailbox: Self[] = [];
+  const adapter = await adapterOf(mailbox);
+  for (const id of ['a', 'b']) post(made.path, folder, { ...begun(), id, outcome: 'done' });
+  const letters = readdirSync(inboxOf(folder));
+  await adapter.commands.look(null);
+  const file = path.join(inboxOf(folder), letters[0]!);
+  const content = readFileSync(file);
+  makeUndeletable(file);
+  await adapter.commands.discard({ letters });
+  rmSync(file, { recursive: true });
+  writeFileSync(file, content);
+  await adapter.commands.look(null);
+  await adapter.close?.();
+  expect([mailbox.length, readdirSync(inboxOf(folder))]).toEqual([1, [letters[0]]]);
+});
+
+test('an old file that cannot be deleted leaves no gap in the log, and goes with a later one', async () => {
+  const adapter = await adapterOf([], SMALL);
+  for (const first of [1, 17, 33, 49]) {
+    const entries = Array.from({ length: 16 }, (_, k) => entryOf(deed(), first + k, 'n1'));
+    await adapter.commands.write({ entries });
+  }
+  const { file } = (await segmentsIn(folder))[0]!;
+  makeUndeletable(file);
+  for (const upToSeq of [16, 32]) await adapter.commands.forget({ upToSeq });
+  expect(await segmentsIn(folder)).toHaveLength(4);
+  rmSync(file, { recursive: true });
+  writeFileSync(file, '');
+  await adapter.commands.forget({ upToSeq: 48 });
+  await adapter.close?.();
+  expect(await segmentsIn(folder)).toMatchObject([{ firstSeq: 49 }]);
+});
