@@ -29,6 +29,7 @@ import {
   releaseLease,
   renewLease,
 } from './lease.ts';
+import { removeDatabase } from './old-database.ts';
 import {
   ackOffsetsIn,
   checkGenesis,
@@ -68,7 +69,7 @@ const reopenEmbedded = async (
     // A fault of the machine may have passed since the first attempt.
     return await openDatabase(settings).catch((error: unknown) => {
       settings.signal?.throwIfAborted();
-      remove(settings.folder);
+      removeDatabase(settings.folder);
       renameSync(trial, settings.folder);
       replaced(error);
       return openDatabase(settings);

@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { syncFolderOf, syncTree } from '#native/disk.ts';
 import { userCache } from '#native/user-cache.ts';
 import { COMPILED_ONCE } from './embedded-settings.ts';
+import { removeOld } from './old-database.ts';
 
 /** The actors that detect and enforce start at the same time and have priority. Under load, initdb gets a third of a CPU share. */
 const NICE = 5;
@@ -61,6 +62,7 @@ export const layNewDatabase = async (
   signal: AbortSignal,
   cache: string | undefined = userCache(process.env),
 ): Promise<void> => {
+  removeOld(folder); // A killed deletion may have left a part of the previous database.
   if (cache === undefined) return make(folder, signal);
   const kept = join(cache, `database-${pgliteVersion()}`);
   if (isEmptied(kept)) rmSync(kept, { recursive: true, force: true });

@@ -1,5 +1,4 @@
 /** Rebuilds the SQL projection from the chain on disk. The node is stopped, and there is no other writer. */
-import { rmSync } from 'node:fs';
 import { type ChainFile, openChainFile } from '#native/chain-file.ts';
 import { crypto } from '#native/crypto.ts';
 import { hex } from '#proto/bytes.ts';
@@ -8,6 +7,7 @@ import { validatorKey } from '#proto/state.ts';
 import { type Database, openDatabase } from './database.ts';
 import { claimLease, fenced, releaseLease } from './lease.ts';
 import { PROJECTED_TABLES } from './migrations.ts';
+import { removeDatabase } from './old-database.ts';
 import {
   otherChainIn,
   projectCommitted,
@@ -101,7 +101,7 @@ export const rebuild = async (settings: RebuildSettings): Promise<Rebuilt> => {
 const rebuildFrom = async (chain: ChainFile, settings: RebuildSettings): Promise<Rebuilt> => {
   const { url, folder } = settings.database;
   // The embedded database is deleted, because it holds only copies and may itself be damaged.
-  if (url === 'embedded') rmSync(folder, { recursive: true, force: true });
+  if (url === 'embedded') removeDatabase(folder);
   const opened = await openDatabase(settings.database);
   try {
     const claimed = await claimLease(opened, settings.holder, settings.leaseMs);

@@ -1,4 +1,5 @@
-import { chownSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import fs, { chownSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
@@ -231,4 +232,23 @@ test('an embedded database that is damaged is made anew and filled from the chai
   const reason = expect.stringMatching(/its socket cannot be made in .*missing.* TMPDIR/);
   expect(refusal).toEqual([{ kind: 'unavailable', reason }]);
   await again.close?.();
+});
+
+test('a rebuild that ends while it deletes the embedded database leaves no part of it in place', async ({
+  onTestFinished,
+}) => {
+  const folder = join(freshFolder(), 'pglite');
+  mkdirSync(folder, { recursive: true });
+  const spy = vi.spyOn(fs, 'rmSync').mockImplementation((doomed) => {
+    if (fs.existsSync(doomed)) throw new Error('killed');
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const settings = { chainFile: join(chainFolder, CHAIN_FILE), genesis, force: false, ...LEASE };
+  const embedded = { ...server.settings, url: 'embedded', folder };
+  await expect(rebuild({ ...settings, database: embedded })).rejects.toThrow('killed');
+  expect(fs.existsSync(folder)).toBe(false);
 });
