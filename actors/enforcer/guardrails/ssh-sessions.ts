@@ -24,18 +24,24 @@ export type SshSessions = {
   readonly isLate: boolean;
 };
 
-const titleOf = (root: string, pid: string): string =>
-  (textOf(root, 'proc', pid, 'cmdline') ?? '').replaceAll('\0', ' ').trim();
+/**
+ * Before a login, titles have a tag such as `[priv]`. An `@` shows less: a tunnel's title has none, and a user's name may have one.
+ * An sshd without an environment has little room for its title, and leaves the end of its arguments behind it. If that rest follows
+ * at once, the tag may have been cut off.
+ */
+const showsLogin = (commandLine: string): boolean => {
+  const [title = '', rest = ''] = commandLine.split('\0');
+  return /^sshd(?:-session)?: [^/[][^[]*$/.test(title) && (rest === '' || title.includes('@'));
+};
 
 /** Maps the inode of each sshd socket to whether it belongs to a logged-in session. */
 const sshdSockets = (root: string): ReadonlyMap<string, boolean> => {
   const found = new Map<string, boolean>();
   for (const pid of namesIn(root, 'proc') ?? []) {
     if (!/^\d+$/.test(pid)) continue;
-    const title = titleOf(root, pid);
-    if (!/^sshd(?:-session|-auth)?: /.test(title)) continue;
-    // Before a login, titles have a tag such as `[priv]`. An `@` shows nothing: a tunnel's title has none, and a user's name may have one.
-    const isSession = /^sshd(?:-session)?: [^\s[]+$/.test(title);
+    const commandLine = textOf(root, 'proc', pid, 'cmdline') ?? '';
+    if (!/^sshd(?:-session|-auth)?: /.test(commandLine)) continue;
+    const isSession = showsLogin(commandLine);
     for (const inode of socketsOf(root, pid) ?? []) {
       found.set(inode, isSession || found.get(inode) === true);
     }

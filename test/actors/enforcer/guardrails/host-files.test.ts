@@ -80,7 +80,14 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
     ['sshd: ada@example.org [priv]', []],
     ['sshd-session: ada@example.org [pam]', []],
     ['sshd: [accepted]', []],
-  ])('a tunnel is a session, and a login attempt is none: %s', async (title, admins) => {
+    ['sshd: ada lovelace@pts/0', [ADMIN]],
+    ['sshd: ada lovelace [net]', []],
+    ['sshd: admin@pts/0\0\0\0R', [ADMIN]],
+    ['sshd: admin\0\0\0R', [ADMIN]],
+    ['sshd: administrator\0R', []],
+    ['sshd: operator@pts/\0R', [ADMIN]],
+    ['sshd: /usr/sbin/sshd -D', []],
+  ])('a tunnel is a session, and a login attempt is none: %j', async (title, admins) => {
     runs(71, title, 4711);
     expect(await looking()()).toMatchObject({ admins });
   });
