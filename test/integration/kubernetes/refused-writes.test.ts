@@ -348,3 +348,16 @@ describe.each([
     expect(denied()).toEqual([ENDED, KEPT, REFUSED, LATER]);
   });
 });
+
+test('a refused policy for another port of a blocked address keeps no other from ending', async () => {
+  const at = (port: number): Entry => entryOf({ target: { ips: [REFUSED], ports: [port] } });
+  await bring(backend, at(80));
+  // The objects list the ports that stay open, so denying 8443 writes a range from 8444.
+  world.api.before = ({ body }) => (body.includes('"port":8444') ? { status: 400 } : undefined);
+  expect(codes(await backend.change([at(8443)], [ended.id], now()))).toEqual([
+    'rejected',
+    'applied',
+  ]);
+  expect(codes(await backend.change([blocked(LATER)], [], now()))).toEqual(['applied']);
+  expect(denied()).toEqual([KEPT, REFUSED, LATER]);
+});

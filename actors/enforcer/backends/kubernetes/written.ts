@@ -5,7 +5,8 @@
 import { parseCidr } from '#proto/ip.ts';
 import { order } from '../decomposition.ts';
 import { type FirewallRule, spanOf } from '../firewall-rules.ts';
-import type { Group, Peer } from './objects.ts';
+import type { Group, Peer, PortRule } from './objects.ts';
+import { isKnownProtocol, PROTOCOLS } from './pieces.ts';
 import type { Seen } from './steps.ts';
 import { groupsFor, idsAbout, type Wishes } from './wanted.ts';
 
@@ -52,8 +53,16 @@ const meeting = (spans: readonly Span[]): ((network: Span) => boolean) => {
   return (network) => touches(joined[network.family], network);
 };
 
-/** Returns a test of whether the objects deny anything to every address of a network. Which ports they deny does not count. */
-const denial = (own: readonly Seen[], { direction }: Group): ((network: Span) => boolean) => {
+/** Whether the claim denies one of these ports. A port that is given by its name could be any. */
+const deniesAny = ({ protocol, ports }: FirewallRule, open: PortRule): boolean => {
+  if (protocol === undefined || !isKnownProtocol(protocol)) return true;
+  if (PROTOCOLS[protocol] !== (open.protocol ?? 'TCP')) return false;
+  if (ports === undefined || typeof open.port !== 'number') return true;
+  return ports.from <= (open.endPort ?? open.port) && open.port <= ports.to;
+};
+
+/** Returns a test of whether the objects deny all that a claim asks for, apart from the failsafe ports, whose rule names no peers. */
+const denial = (own: readonly Seen[], { direction }: Group): ((claim: FirewallRule) => boolean) => {
   const isIn = direction === 'in';
   const objects = own.filter(({ spec }) => spec.policyTypes?.includes(isIn ? 'Ingress' : 'Egress'));
   const rules = objects.flatMap(({ spec }) => (isIn ? spec.ingress : spec.egress) ?? []);
@@ -66,7 +75,12 @@ const denial = (own: readonly Seen[], { direction }: Group): ((network: Span) =>
   // If somebody has deleted the base, the addresses outside the other objects are shut out, but no policy was written for them.
   const peers = rules.flatMap(({ from, to }) => from ?? to ?? []);
   const isHandled = meeting(spansOf(peers.flatMap(({ ipBlock }) => ipBlock?.cidr ?? [])));
-  return (network) => isHandled(network) && !isOpen(network);
+  const partial = rules.flatMap(({ from, to, ports }) =>
+    ports === undefined ? [] : { ports, meets: meeting((from ?? to ?? []).flatMap(openIn)) },
+  );
+  const hasOpenPort = (claim: FirewallRule): boolean =>
+    partial.some(({ ports, meets }) => meets(claim) && ports.some((one) => deniesAny(claim, one)));
+  return (claim) => isHandled(claim) && !isOpen(claim) && !hasOpenPort(claim);
 };
 
 /** Returns a test of whether a claim needs nothing more from the group. */

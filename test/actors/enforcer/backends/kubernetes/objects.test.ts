@@ -6,8 +6,10 @@ import { piecesOf } from '#actors/enforcer/backends/kubernetes/pieces.ts';
 import { canMeet, type Selector } from '#actors/enforcer/backends/kubernetes/selectors.ts';
 import { shardsOf, weightOfAll } from '#actors/enforcer/backends/kubernetes/shards.ts';
 import { type Seen, stepsOf } from '#actors/enforcer/backends/kubernetes/steps.ts';
+import { unwritten } from '#actors/enforcer/backends/kubernetes/written.ts';
 import { passes, selects } from '#test/kit/kubernetes/semantics.ts';
 import { validated } from '#test/kit/kubernetes/validation.ts';
+import { entryOf } from '../../../../integration/firewall/backends.ts';
 import { claimsFor, flow, isDenied, isFailsafe, POD, SITE, target } from './wishes.ts';
 
 const SEED = 20_261_212;
@@ -156,5 +158,25 @@ test('two selectors can meet exactly when there are labels that both select', ()
       expect(canMeet(a, b)).toBe(found);
     }),
     { seed: SEED, numRuns: 500 },
+  );
+});
+
+test('a policy is found in the objects that were made for it, and not in any that let its flows pass', () => {
+  fc.assert(
+    fc.property(targets, target, flows, (others, one, tried) => {
+      const wish = {
+        entry: entryOf({ target: one }),
+        claims: claimsFor([one]),
+        namespaces: ['web'],
+        networks: [],
+        isPartial: false,
+      };
+      const lacking = (bodies: readonly Body[]) =>
+        unwritten(new Map([['p', wish]]), bodies.map(seenOf), 'web');
+      expect(lacking(bodiesAll([...others, one]))).toEqual([]);
+      const isNeeded = tried.some((at) => isDenied([one], at) && !isDenied(others, at));
+      if (isNeeded) expect(lacking(bodiesAll(others, 12))).toContain('p');
+    }),
+    { seed: SEED },
   );
 });
