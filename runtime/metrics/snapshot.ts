@@ -54,7 +54,7 @@ const of = (snapshot: Snapshot, actor: string): readonly MetricsReading[] =>
 const furthest = (values: readonly number[]): number => Math.max(0, ...values);
 
 /** Each of these actors sees its own part of the traffic, while every validator and agent sees the whole chain. */
-const SHARING: ReadonlySet<string> = new Set(['features', 'ensemble', 'signer']);
+export const SHARING: ReadonlySet<string> = new Set(['features', 'ensemble', 'signer']);
 
 /** How much has passed each stage since the start. */
 export const stagesOf = (snapshot: Snapshot): { readonly [S in Stage]: number } => {

@@ -115,3 +115,8 @@ test.for(['0.0.0.0/0', '::/0'])('%s as a trusted proxy is reported before the st
   const problems = check(topology({ accounts: {}, trustedProxies: [all] }, FOUR));
   expect(problems).toMatchObject([{ path: 'api.config.trustedProxies' }]);
 });
+
+test('the stages of several sensors are added up, as in the report', () => {
+  const flows = (path: string) => ({ actor: 'features', path, name: 'stage_flows', value: 5 });
+  expect(stagesIn([flows('a.features'), flows('b.features')]).flows).toBe(10);
+});
