@@ -5,7 +5,7 @@
 import type { Genesis } from '#proto/genesis.ts';
 import { checkGuardrails, type GuardrailCode, type PolicyRule } from '#proto/policy.ts';
 import { err, ok, type Result, unreachable } from '#proto/result.ts';
-import { firewallRulesOf, protocolsOf, TCP, UDP } from '../backends/firewall-rules.ts';
+import { firewallRulesOf, protocolsOf, TCP, UDP, WITH_PORTS } from '../backends/firewall-rules.ts';
 import type { EnforcerConfig } from '../config.ts';
 import { parseFailsafe } from '../guardrails/failsafe-ports.ts';
 import { agentLimits } from '../guardrails/never-block.ts';
@@ -102,6 +102,17 @@ export const stayingOpen = (rule: PolicyRule, { config }: AgentSettings): readon
       return from <= one.to && to >= one.from;
     });
   });
+};
+
+/** A warning if the rule names ports together with protocols that have none, whose packets it lets pass. */
+export const omissionBy = ({ target }: PolicyRule): string | undefined => {
+  const { ports = [], protocols = [] } = target;
+  const portless = protocols.filter((name) => {
+    const numbers = protocolsOf([name]);
+    return numbers.ok && numbers.value.some((one) => !WITH_PORTS.has(one));
+  });
+  if (ports.length === 0 || portless.length === 0) return undefined;
+  return `this order leaves out ${portless.join(', ')}, where there are no ports; add a second order without --ports`;
 };
 
 /** The committee derives drops of one whole address, and rate limits of one address that may name ports and a protocol. */

@@ -15,6 +15,7 @@ import {
   type AgentSettings,
   type Objection,
   objectionTo,
+  omissionBy,
   stayingOpen,
   suppressionBy,
 } from './precheck.ts';
@@ -94,8 +95,9 @@ const hostNetworkHere = async (agents: readonly AgentSettings[]): Promise<HostNe
 };
 
 const notes = (io: CliIo, rule: PolicyRule, agents: readonly AgentSettings[]): void => {
-  const suppression = suppressionBy(rule);
-  if (suppression !== undefined) io.err(`warning: ${suppression}`);
+  for (const warning of [suppressionBy(rule), omissionBy(rule)]) {
+    if (warning !== undefined) io.err(`warning: ${warning}`);
+  }
   for (const agent of agents) {
     const open = stayingOpen(rule, agent);
     if (open.length > 0)

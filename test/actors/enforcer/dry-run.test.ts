@@ -179,3 +179,11 @@ test('a failsafe port is said to stay open however its protocol is written', asy
     expect(said.includes('tcp/22 stays open'), protocol).toBe(protocol !== 'udp');
   }
 });
+
+test('an order with ports warns of the protocols that have none', async () => {
+  const { dry } = site();
+  const said = async (words: string) => (await dry(`add --block ${ADDRESS} ${words}`)).said;
+  expect(await said('--protocol tcp,icmp,47 --ports 80')).toContain('leaves out icmp, 47,');
+  expect(await said('--protocol tcp,icmp')).not.toContain('leaves out');
+  expect(await said('--protocol any --ports 80')).not.toContain('leaves out');
+});
