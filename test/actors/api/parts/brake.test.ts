@@ -234,3 +234,16 @@ test('writes with the token do not add up after the clock is set back', () => {
     expect(authority(`Bearer ${TOKEN}`)).toBeUndefined();
   }
 });
+
+test('the brake gets 503 while the actor api is suspended', async () => {
+  const one = await host({ respond: () => undefined });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const pulled = send(one);
+  await one.arrived(1);
+  await new Promise(setImmediate);
+  vi.advanceTimersByTime(30_000);
+  vi.useRealTimers();
+  const detail = expect.stringContaining('may still be carried out');
+  expect(await pulled).toMatchObject({ status: 503, body: { detail } });
+});
