@@ -110,6 +110,7 @@ const shown = (value: unknown, name: string, walk: Walk): unknown => {
   if (walk.above.length > DEPTH_MAX) return '...';
   if (isSecret(name) && value !== '' && value !== null && value !== undefined) return MASK;
   if (typeof value === 'string') return masked(value);
+  if (value instanceof URL) return masked(value.href);
   if (value instanceof Error) return masked(messageOf(value));
   if (value instanceof Uint8Array)
     return Buffer.from(value.subarray(0, BYTES_SHOWN)).toString('hex');

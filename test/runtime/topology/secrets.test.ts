@@ -96,3 +96,11 @@ test('a password is masked in a key', () => {
   const url = 'pg://u:hunter2@a';
   expect(redact({ [url]: 1 })).toEqual({ 'pg://u:***@a': 1 });
 });
+
+test('a URL object is shown as its text, without secrets', () => {
+  const url = new URL('https://u:hunter2@a/b?token=hunter2');
+  expect(redact({ url, webhook: { url } })).toEqual({
+    url: 'https://u:***@a/b?token=***',
+    webhook: { url: 'https://u:***@a/***' },
+  });
+});
