@@ -18,7 +18,7 @@ import { get, type Located, locate, parseYaml, plain } from './document.ts';
 import { unknownKey, validate } from './issues.ts';
 import { checkMailboxes } from './mailboxes.ts';
 import { actorsNamed, applyToLines, applyToSections } from './overrides.ts';
-import { checkName, checkPlaces, viewsOfNodes } from './places.ts';
+import { checkName, checkPlaces, nameWarnings, viewsOfNodes } from './places.ts';
 import { type Problem, type SourceLocation, sortProblems } from './problem.ts';
 import { actorLine, groupLine, superviseSection } from './schema.ts';
 import { ACTOR_SECTIONS, SECTION_NAMES, SECTIONS } from './sections.ts';
@@ -234,6 +234,7 @@ export const loadText = async (
   const { logLevel, threads } = sections.node;
   const warnings = (): readonly Problem[] => [
     ...unused,
+    ...nameWarnings(document, sections),
     ...problemsAt(sectionUrlWarnings(sections), tree, document),
     ...checkActors(({ warn }) => warn?.(view, threads), tree, document, actors),
   ];

@@ -62,6 +62,15 @@ export const checkName = (document: Located, { node, nodes }: Sections): Problem
   return [{ at: given?.at ?? get(document, 'nodes')!.at, path: 'node.name', message }];
 };
 
+/** Where all nodes may be meant, a name that is none of them is no error, but probably a typing mistake. */
+export const nameWarnings = (document: Located, sections: Sections): Problem[] => {
+  if (get(get(document, 'node'), 'name') === undefined) return [];
+  return checkName(document, sections).map((one) => ({
+    ...one,
+    message: `all nodes are checked, because ${one.message}`,
+  }));
+};
+
 /** One node's view of the topology: its own actors, and its own subfolder of the data folder. */
 const partOf = (whole: TopologyView, name: string): TopologyView => ({
   ...whole,

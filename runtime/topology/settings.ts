@@ -50,10 +50,27 @@ export const flagSettings = (
   return { settings, problems };
 };
 
+const SERVICE_LINK = /^_(?:SERVICE_(?:HOST|PORT(?:_.+)?)|PORT(?:_\d+_.+)?)$/;
+
+/**
+ * Kubernetes gives a pod such variables for each Service of its namespace, which may well be named cybermesh. The host is always among
+ * them, so a mistaken CYBERMESH_API_PORT by itself is still reported.
+ */
+const isServiceLink = (name: string, env: NodeJS.ProcessEnv): boolean =>
+  !name.includes('__') &&
+  name
+    .matchAll(/_/g)
+    .some(
+      ({ index }) =>
+        `${name.slice(0, index)}_SERVICE_HOST` in env && SERVICE_LINK.test(name.slice(index)),
+    );
+
 /** The settings among the variables, in the order of their names. */
 export const environmentSettings = (env: NodeJS.ProcessEnv): Setting[] =>
   Object.keys(env)
-    .filter((name) => name.startsWith(PREFIX) && !RESERVED.includes(name))
+    .filter(
+      (name) => name.startsWith(PREFIX) && !RESERVED.includes(name) && !isServiceLink(name, env),
+    )
     .sort()
     .map((name) => ({
       segments: name.slice(PREFIX.length).split('__'),

@@ -124,3 +124,31 @@ test('the limit on threads holds for each node by itself', async () => {
   expect(await withPoolAt('site')).toEqual([]);
   expect(await withPoolAt('center')).toEqual([expect.stringContaining('far.b: 80 threads')]);
 });
+
+test('a check of all nodes warns of a name that is none of them', async () => {
+  const warnings = async (...set: string[]) => {
+    const loaded = await load(`${genesis}\n${nodes}`, tree, { set, everyNode: true });
+    return loaded.ok && loaded.value.warnings().map(({ message }) => message);
+  };
+  expect(await warnings('node.name=cente')).toEqual([
+    expect.stringMatching(/all nodes.*cente.*center/),
+  ]);
+  expect(await warnings('node.name=center')).toEqual([]);
+  expect(await warnings()).toEqual([]);
+});
+
+test.for(['CYBERMESH', 'CYBERMESH_API', 'CYBERMESH_SERVICE'])(
+  'the variables of a Kubernetes Service %s are no settings',
+  async (service) => {
+    const faultsWith = (...ends: string[]) => {
+      const env = Object.fromEntries(ends.map((end) => [`${service}_${end}`, '1']));
+      return faults(`${genesis}\n${nodes}`, tree, { env, everyNode: true });
+    };
+    const links = ['PORT', 'PORT_9441_TCP', 'PORT_2055_UDP_ADDR', 'PORT_9441_TCP_PORT'];
+    expect(
+      await faultsWith('SERVICE_HOST', 'SERVICE_PORT', 'SERVICE_PORT_API_PORT', ...links),
+    ).toEqual([]);
+    expect(await faultsWith('PORT')).toHaveLength(1);
+    expect(await faultsWith('SERVICE_HOST', 'NAME')).toHaveLength(1);
+  },
+);
