@@ -4,6 +4,7 @@ import { problem } from '#actors/api/http/problem.ts';
 import { nodeBus } from '#actors/api/parts/node-bus.ts';
 import { sameAs } from '#actors/api/parts/orders.ts';
 import { requestOf } from '#actors/enforcer/decisions/add.ts';
+import { allowance } from '#actors/enforcer/decisions/rule.ts';
 import type { PolicyRule } from '#proto/policy.ts';
 import { openAccounts } from '../accounts/host.ts';
 
@@ -82,3 +83,10 @@ test.for(['approval_required', 'canary_scope'])(
     expect(answer).toMatchObject({ status: 409, detail: expect.stringContaining(field) });
   },
 );
+
+test('an ordinary allowance is extended for the same addresses', () => {
+  const targets = [...ips, '203.0.113.0/24'];
+  const made = allowance(targets, { policyId: 'p', request: 'r', ttlS: 60 });
+  const rule = JSON.stringify(made.ok && made.value);
+  expect(sameAs({ action: 'allow', targets, rule })).toEqual(targets);
+});

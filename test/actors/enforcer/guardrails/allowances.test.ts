@@ -151,3 +151,25 @@ test('a block stays ended if the agent dies right after saving the allowance and
   home.nowMs = free.state.expiresMs;
   expect(await statusOf(await home.begin())).toMatchObject({ before: 'removed' });
 });
+
+test.for([
+  ['canary_scope', 'failed not-canary'],
+  ['approval_required', 'failed approval-required'],
+] as const)(
+  'an allowance that %s keeps out of force ends no block of its batch',
+  async ([field, ack]) => {
+    const { block, order } = ordering();
+    const before = block('before', host);
+    const guardrails = { ttl_seconds: 600, [field]: true };
+    const free = order({
+      policy_id: 'free',
+      action: 'allow',
+      target: { ...host, scope: 'node' },
+      guardrails,
+    });
+    const agent = await home.begin();
+    await agent.receive(updateOf(before), updateOf(free));
+    expect(agent.acks()).toEqual(['applied', ack]);
+    expect(await statusOf(agent)).toMatchObject({ before: 'applied' });
+  },
+);
