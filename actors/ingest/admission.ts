@@ -156,8 +156,8 @@ export const enter = (
   const producer = producerOf(message);
   const own = item.place !== null;
   const quota = chain.quotas.get(producer) ?? 0;
-  const overdueTsMs = own && isOverdue(state, chain, item.tsMs, atMs) ? item.tsMs : undefined;
-  const pace = own ? mayEnter(state.pace, producer, quota, atMs, overdueTsMs) : 'yes';
+  const overdue = own && isOverdue(state, chain, item.tsMs, atMs);
+  const pace = own ? mayEnter(state.pace, producer, quota, atMs, overdue) : 'yes';
   if (pace !== 'yes') return pace === 'quota' ? 'quota' : 'room';
   const tx = transactionOf(item);
   const txId = txIdBytes(tx, state.crypto);
@@ -171,10 +171,10 @@ export const enter = (
     admittedMs: atMs,
     place: item.place,
   };
-  const admission = admit(state.pool, candidate, overdueTsMs !== undefined);
+  const admission = admit(state.pool, candidate, overdue);
   switch (admission.outcome) {
     case 'full':
-      if (own) giveBack(state.pace, producer, overdueTsMs);
+      if (own) giveBack(state.pace, producer, overdue);
       return 'room';
     case 'present': {
       const { entry } = admission;

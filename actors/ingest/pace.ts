@@ -23,20 +23,16 @@ export const pace = (perSecond: number): Pace => ({
   counts: new Map(),
 });
 
-const accountOf = (producer: string, overdueTsMs: number | undefined): string =>
-  overdueTsMs === undefined ? producer : `${producer}@${minuteOf(overdueTsMs)}`;
-
 /**
- * Charges one admission to both limits. If either is exhausted, returns its name and charges neither. `overdueTsMs` is the timestamp of
- * an overdue message. After a restart those of many minutes come at once, and would grow too old if they were held back. So each counts
- * only against the quota of its own minute, and `lateMax` bounds their number.
+ * Charges one admission to both limits. If either is exhausted, returns its name and charges neither. Overdue messages are exempt from
+ * the rate, because they would grow too old while they wait. The quota still holds, because a producer can backdate its messages.
  */
 export const mayEnter = (
   one: Pace,
   producer: string,
   quotaPerMinute: number,
   atMs: number,
-  overdueTsMs?: number,
+  isOverdue = false,
 ): 'yes' | 'rate' | 'quota' => {
   const elapsedMs = Math.max(0, atMs - one.refilledMs);
   one.tokens = Math.min(one.perSecond, one.tokens + (elapsedMs * one.perSecond) / SECOND_MS);
@@ -46,20 +42,18 @@ export const mayEnter = (
     one.minute = minute;
     one.counts.clear();
   }
-  const account = accountOf(producer, overdueTsMs);
-  const used = one.counts.get(account) ?? 0;
+  const used = one.counts.get(producer) ?? 0;
   if (used >= quotaPerMinute) return 'quota';
-  if (overdueTsMs === undefined) {
+  if (!isOverdue) {
     if (one.tokens < 1) return 'rate';
     one.tokens -= 1;
   }
-  one.counts.set(account, used + 1);
+  one.counts.set(producer, used + 1);
   return 'yes';
 };
 
 /** Gives back what `mayEnter` has taken, for a message that found no room. */
-export const giveBack = (one: Pace, producer: string, overdueTsMs?: number): void => {
-  const account = accountOf(producer, overdueTsMs);
-  if (overdueTsMs === undefined) one.tokens += 1;
-  one.counts.set(account, Math.max(0, (one.counts.get(account) ?? 1) - 1));
+export const giveBack = (one: Pace, producer: string, isOverdue = false): void => {
+  if (!isOverdue) one.tokens += 1;
+  one.counts.set(producer, Math.max(0, (one.counts.get(producer) ?? 1) - 1));
 };

@@ -117,31 +117,28 @@ const withQuota = (quotaPerMinute: number): typeof genesis => ({
   producers: genesis.producers.map((one) => ({ ...one, quotaPerMinute })),
 });
 
-test.for([
-  ['the rate of admission', 1, 1000],
-  ['the quota of a minute', 1000, 2],
-] as const)(
-  'messages that are read again after a restart are not lost to %s',
-  async ([, admissionsPerSecondMax, quota]) => {
-    const before = await start();
-    const waiting = numbers.slice(0, 12);
-    for (const n of waiting) {
-      before.ingest.message(message(before, n));
-      before.ingest.advance(MINUTE_MS);
-    }
-    before.ingest.advance(10 * MINUTE_MS);
-    const node = restarted(before, { admissionsPerSecondMax }, withQuota(quota));
-    node.ingest.message(policyTx({}, { tsMs: node.ingest.driver.nowMs }));
-    for (const _ of waiting) agree(node);
-    expect(letters(node.ingest)).toEqual([]);
-    expect(waiting.filter((n) => stands(node, n) !== true)).toEqual([]);
-    node.executor.close();
-  },
-);
-
-test('late messages are still bound by the quota of the minute in which they were sent', async () => {
+test('messages that are read again after a restart are not lost to the rate of admission', async () => {
   const before = await start();
-  for (const n of numbers) before.ingest.message(message(before, n));
+  const waiting = numbers.slice(0, 12);
+  for (const n of waiting) {
+    before.ingest.message(message(before, n));
+    before.ingest.advance(MINUTE_MS);
+  }
+  before.ingest.advance(10 * MINUTE_MS);
+  const node = restarted(before, { admissionsPerSecondMax: 1 }, withQuota(1000));
+  node.ingest.message(policyTx({}, { tsMs: node.ingest.driver.nowMs }));
+  for (const _ of waiting) agree(node);
+  expect(letters(node.ingest)).toEqual([]);
+  expect(waiting.filter((n) => stands(node, n) !== true)).toEqual([]);
+  node.executor.close();
+});
+
+test('messages with the timestamps of many past minutes get the quota of one minute', async () => {
+  const before = await start();
+  for (const n of numbers) {
+    before.ingest.message(message(before, n));
+    before.ingest.advance(MINUTE_MS);
+  }
   before.ingest.advance(10 * MINUTE_MS);
   expect(restarted(before, {}, withQuota(2)).ingest.take()).toHaveLength(2);
   before.executor.close();
