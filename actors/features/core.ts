@@ -265,6 +265,11 @@ const onPackets = (state: State, message: Packets, fx: Fx): void => {
     // Closing a second may produce many records. They are sent early, so that the next second has room for its own.
     while (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
   }
+  if (message.silentUntilUs !== undefined) {
+    state.meter.advance(message.silentUntilUs);
+    // The clock of the windows stays, because the next packet must find the whole silence to tell whether it was a gap.
+    flushWindows(state.windows);
+  }
   if (message.flush) {
     state.meter.flush();
     flushWindows(state.windows);

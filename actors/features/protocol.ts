@@ -21,6 +21,8 @@ export const features = address('features', {
     flush: bool,
     /** Nothing comes after this. */
     end: bool,
+    /** An interface has had no packet for some seconds, and none from before this capture time is still to come. */
+    silentUntilUs: optional(f64),
   },
   /** `count` finished flows: Float32 count x 79, and as many records of FLOW. */
   rows: {

@@ -11,7 +11,13 @@ import { isStream } from './recording.ts';
 
 /** What io read: packets, or rows of a flow table. */
 export type SourceBatch =
-  | { readonly shape: 'packets'; readonly count: number; readonly packets: Uint8Array }
+  | {
+      readonly shape: 'packets';
+      readonly count: number;
+      readonly packets: Uint8Array;
+      /** See `packets` in features/protocol.ts. */
+      readonly silentUntilUs?: number;
+    }
   | {
       readonly shape: 'rows';
       readonly count: number;
@@ -124,7 +130,8 @@ const handOut = (state: State, batch: SourceBatch, flush: boolean, end: boolean,
   const { epoch, seq, capture, isRecorded } = state;
   const head = { epoch, seq, count: batch.count, capture, isRecorded, flush, end };
   if (batch.shape === 'packets') {
-    fx.tell(features, { kind: 'packets', ...head, packets: batch.packets });
+    const { shape: kind, ...content } = batch;
+    fx.tell(features, { kind, ...head, ...content });
   } else {
     const { vectors, columns } = batch;
     fx.tell(features, { kind: 'rows', ...head, vectors, columns });
@@ -153,7 +160,7 @@ const onRead = (state: State, message: Extract<Self, { kind: 'read' }>, fx: Fx):
   if (message.epoch !== state.epoch) return;
   state.isReading = false;
   state.fileEnded = message.fileEnd;
-  if (message.batch.count > 0 || message.fileEnd) {
+  if (message.batch.count > 0 || message.fileEnd || 'silentUntilUs' in message.batch) {
     handOut(state, message.batch, message.fileEnd, message.end, fx);
   }
   readOn(state, fx);

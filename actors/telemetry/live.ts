@@ -10,9 +10,20 @@ import type { Reading, Reporter, Step } from './step.ts';
 /** The pause while no packets arrive. It is short compared with a batch, and long compared with the cost of waking up. */
 const POLL_MS = 5;
 const WATCH_MS = 1000;
+/** A silence is announced after this time, when the windows no longer wait for an answer or for the first use of a connection. */
+const SILENCE_MS = 3000;
+/** The kernel stamps a frame a moment before it reaches the socket. */
+const UNDER_WAY_MS = 1000;
+
+const NOTHING = { shape: 'packets', count: 0, packets: new Uint8Array(0) } as const;
 
 const packets = (batch: { readonly count: number; readonly bytes: Uint8Array }): Step => ({
   batch: { shape: 'packets', count: batch.count, packets: batch.bytes },
+  fileEnd: false,
+});
+
+const silence = (drainedMs: number): Step => ({
+  batch: { ...NOTHING, silentUntilUs: (drainedMs - UNDER_WAY_MS) * 1000 },
   fileEnd: false,
 });
 
@@ -43,7 +54,7 @@ const watching = (
   };
 };
 
-/** Never ends. A batch is handed out when it is full or `batchDelayMs` after its first packet. */
+/** Never ends. A batch is handed out when it is full or `batchDelayMs` after its first packet. Empty batches announce a silence. */
 export const liveReading = (
   source: LiveConfig,
   config: TelemetryConfig,
@@ -72,7 +83,9 @@ export const liveReading = (
     return 'more';
   };
   const next = async (): Promise<Step> => {
+    const silentMs = performance.now() + Math.max(SILENCE_MS, config.batchDelayMs);
     let firstMs = 0;
+    let drainedMs: number | undefined;
     while (!isClosed) {
       const step = drain();
       const nowMs = performance.now();
@@ -85,9 +98,15 @@ export const liveReading = (
         if (batch !== undefined) return packets(batch);
         firstMs = 0;
       }
+      // One empty read proves nothing, because a link that has gone down is reported ahead of the frames that still wait.
+      if (step === 'empty' && drainedMs !== undefined) {
+        const { batch } = reader.end();
+        return batch === undefined ? silence(drainedMs) : packets(batch);
+      }
+      drainedMs = step === 'empty' && nowMs >= silentMs ? Date.now() : undefined;
       await (step === 'more' ? turn() : sleep(POLL_MS));
     }
-    return { batch: { shape: 'packets', count: 0, packets: new Uint8Array(0) }, fileEnd: false };
+    return { batch: NOTHING, fileEnd: false };
   };
   return {
     next,

@@ -287,7 +287,7 @@ const rememberStep = ({ history, sources, destinations, second }: Windows): void
   if (second > 0) remember(history, sources, destinations, second);
 };
 
-/** The source has ended: makes the records of what is still open. */
+/** The source has ended or fallen silent: makes the records of what is still open. */
 export const flushWindows = (windows: Windows): void => {
   closeSecond(windows);
   rememberStep(windows);

@@ -291,3 +291,26 @@ test('the hash of a password that a log tells reaches no engine', () => {
   // The input must stay unchanged, because the same message is read again after a crash.
   expect(FLOW.get.loginHash(view, 1)).toBe(0xc0ffee);
 });
+
+test('a silence brings out the windows and flows that the next packet would, and only once', () => {
+  const probes = scan(25);
+  const { timeUs, frame } = probes[0]!;
+  const heard = (packets: readonly Captured[]): Self =>
+    packetsMessage(batchesOf(pcap(packets))[0]!, 1, false);
+  const silences = [3, 6, 123].map((seconds) => ({
+    ...packetsMessage({ count: 0, bytes: new Uint8Array(0) }, 1, false),
+    silentUntilUs: timeUs + seconds * 1e6,
+  }));
+  const after = (messages: readonly Self[]) => {
+    const { effects, state } = run([heard(probes), ...messages]);
+    const out = toldTo(effects, 'rules');
+    const windows = out.flatMap(({ aggregates }) => [...aggregates]);
+    return { windows, flows: out.flatMap(({ vectors }) => [...vectors]), gaps: state.windows.gaps };
+  };
+  const next = heard([{ timeUs: timeUs + 200e6, frame }]);
+  const { windows, flows, gaps } = after([next]);
+  expect(Math.min(windows.length, flows.length)).toBeGreaterThan(0);
+  expect(after(silences.slice(0, 1))).toMatchObject({ windows, flows: [] });
+  expect(after(silences)).toMatchObject({ windows, flows });
+  expect(after([...silences, next])).toEqual({ windows, flows, gaps });
+});

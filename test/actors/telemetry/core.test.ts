@@ -179,3 +179,13 @@ test('the position of a stream moves with each batch, and a stop waits for those
   const last = send({ kind: 'processed', epoch: 7, seq: 2 });
   expect(last).toEqual([judged(2), expect.objectContaining({ effect: 'stop' })]);
 });
+
+test('an empty batch is passed on only if it announces a silence', () => {
+  const { send } = started();
+  send(BEGAN);
+  expect(told(send(read(0)))).toEqual([]);
+  const batch = { ...packets(0), silentUntilUs: 5 };
+  expect(told(send({ kind: 'read', epoch: 7, batch, fileEnd: false, end: false }))).toMatchObject([
+    { count: 0, silentUntilUs: 5, flush: false },
+  ]);
+});

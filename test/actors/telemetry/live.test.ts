@@ -83,3 +83,24 @@ test('a pipe is counted and warned of while it runs, and no packet is counted tw
     expect(report.log).toHaveBeenCalledWith('warn', expect.stringContaining('tunnelsFrom'));
   }
 });
+
+/** Makes ten seconds pass between any two polls. */
+const hurry = (): void => {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 10_000));
+  onTestFinished(() => clock.mockRestore());
+};
+
+test.each([
+  ['the last packet', [DATAGRAMS[0]!]],
+  ['a packet that waits behind skipped frames', [...Array(5 * BATCH).fill(LLDP), DATAGRAMS[0]!]],
+  ['a packet that waits behind the report of a link that is down', [[], DATAGRAMS[0]!]],
+])('a silence is announced, but only after %s', async (_, frames) => {
+  hurry();
+  const { reading } = listening(frames);
+  expect((await reading.next()).batch.count).toBe(1);
+  expect((await reading.next()).batch).toMatchObject({
+    count: 0,
+    silentUntilUs: expect.toSatisfy((us: number) => us < Date.now() * 1000),
+  });
+});
