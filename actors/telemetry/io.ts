@@ -8,7 +8,14 @@ import type { Commands, Self } from './core.ts';
 import type { SourceFile } from './files.ts';
 import { type FileSource, type InputFile, usableFiles } from './inspect.ts';
 import { openerOf } from './opening.ts';
-import { afterFile, afterSegment, nextPosition, type Position, parsePosition } from './position.ts';
+import {
+  afterFile,
+  afterSegment,
+  finishedFirst,
+  nextPosition,
+  type Position,
+  parsePosition,
+} from './position.ts';
 import { progressOf } from './progress.ts';
 import { noReading } from './reading.ts';
 import { isRecording } from './recording.ts';
@@ -90,9 +97,10 @@ const deliveringTo =
 
 export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
   const { source } = config;
-  const files = isOfFiles(source) ? filesOf(source, port) : [];
-  const open = await openerOf(config, files, port);
+  const found = isOfFiles(source) ? filesOf(source, port) : [];
   const store = positionStore(port.dataDir);
+  const files = finishedFirst(store.load(), nameOf(source), found, RUN);
+  const open = await openerOf(config, files, port);
   let position: Position | undefined;
   let reading: Reading = noReading();
   /** The latest step of the current reading. At the end of a segment, it holds the position reached. */

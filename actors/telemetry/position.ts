@@ -75,6 +75,22 @@ export const nextPosition = (
   return { ...fresh, done: last.done, complete };
 };
 
+/**
+ * Moves the finished files of an interrupted source to the front. A rotation that has grown, or another release, may sort unread files
+ * between them, and the source would then be read again from its start.
+ */
+export const finishedFirst = <File extends Stamp>(
+  last: Position | undefined,
+  source: string,
+  files: readonly File[],
+  run: Run,
+): readonly File[] => {
+  const places = new Map(last?.done.map(({ name }, index) => [name, index]));
+  const placeOf = ({ name }: File): number => places.get(name) ?? places.size;
+  const sorted = files.toSorted((one, other) => placeOf(one) - placeOf(other));
+  return nextPosition(last, source, sorted, run).done.length > 0 ? sorted : files;
+};
+
 /** The position after the current file, or after `count` files that form one recording. */
 export const afterFile = (position: Position, files: readonly Stamp[], count = 1): Position => {
   const from = position.done.length;

@@ -94,6 +94,18 @@ const epochOf = (messages: readonly Self[]): number => {
   return began.epoch;
 };
 
+test('finished files are not read again when the order of their folder has changed', async () => {
+  const source = { kind: 'pcap', path: path.dirname(put('in/lan.pcap1', capture(1))) };
+  put('in/wan.pcap1', capture(2));
+  const before = await open(source);
+  await readAll(before);
+  await before.adapter.close?.();
+  put('in/lan.pcap2', capture(3));
+  const after = await open(source);
+  expect(counts(await readAll(after))).toEqual([3]);
+  await after.adapter.close?.();
+});
+
 test('a folder is read in the order of its names, plain and packed, an epoch a file', async () => {
   put('in/b.pcap.gz', gzipSync(capture(3)));
   put('in/a.pcap', capture(2_100));
