@@ -150,6 +150,18 @@ const beginning = (file: SourceFile, bytesMax: number): Uint8Array => {
 export const firstBytes = (file: SourceFile): Uint8Array | undefined =>
   file.isPipe ? undefined : unpackHead(beginning(file, HEAD_BYTES));
 
+const LONG_HEAD_BYTES_MAX = 1 << 24;
+const UNPACKED_BYTES_MAX = 1 << 27;
+
+/** Yields ever longer beginnings of a file that has more than its `firstBytes`. */
+export function* longerHeads(file: SourceFile): Generator<Uint8Array, void, void> {
+  for (let seen = HEAD_BYTES; seen < Math.min(file.bytes, LONG_HEAD_BYTES_MAX); seen *= 2) {
+    const head = unpackHead(beginning(file, 2 * seen), UNPACKED_BYTES_MAX);
+    if (head === undefined) return;
+    yield head;
+  }
+}
+
 export const isPacked = (file: SourceFile): boolean =>
   packingOf(beginning(file, PACKING_BYTES)) !== undefined;
 

@@ -5,7 +5,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { framing, newFrame } from './capture/framing.ts';
 import { append } from './capture/queue.ts';
 import type { SourceConfig } from './config.ts';
-import { codeOf, firstBytes, type SourceFile, sourceFiles } from './files.ts';
+import { codeOf, firstBytes, longerHeads, type SourceFile, sourceFiles } from './files.ts';
 import { headerFault } from './flows/header.ts';
 import { foreignFault, isText } from './foreign.ts';
 import { firstTimeOf } from './stray-times.ts';
@@ -72,6 +72,12 @@ const firstPacketUs = (head: Uint8Array): number | undefined => {
   return us === undefined ? undefined : firstTimeOf(us, nextUs, thirdUs);
 };
 
+/** In pcapng, megabytes of TLS secrets or resolved names may precede the first packet. */
+const latePacketUs = (file: SourceFile): number | undefined =>
+  longerHeads(file)
+    .map(firstPacketUs)
+    .find((us) => us !== undefined);
+
 /** Inspects a file. An error says why it cannot be read as `kind`, and is worded to follow the file's path. */
 export const look = (kind: Kind, file: SourceFile): Result<InputFile, string> => {
   try {
@@ -80,7 +86,7 @@ export const look = (kind: Kind, file: SourceFile): Result<InputFile, string> =>
     const fault = faultOf(kind, head);
     if (fault !== undefined) return err(fault);
     if (kind === 'flows') return ok(file);
-    const firstUs = firstPacketUs(head);
+    const firstUs = firstPacketUs(head) ?? latePacketUs(file);
     return ok({ ...file, firstUs, isEmpty: firstUs === undefined });
   } catch (error) {
     // A file that is left out stays so for the whole run, and this one may be sound.

@@ -49,22 +49,22 @@ export const unpack = async function* (
 };
 
 /** Node's decoder stops after the first frame, even if that is a skippable one. */
-const unpackZstdHead = (head: Uint8Array): Uint8Array | undefined => {
+const unpackZstdHead = (head: Uint8Array, maxOutputLength?: number): Uint8Array | undefined => {
   let rest = Buffer.from(head.buffer, head.byteOffset, head.length);
   while (isSkippable(rest)) rest = rest.subarray(8 + rest.readUInt32LE(4));
   if (rest.length === 0) return undefined;
-  return zstdDecompressSync(rest, { finishFlush: constants.ZSTD_e_flush });
+  return zstdDecompressSync(rest, { finishFlush: constants.ZSTD_e_flush, maxOutputLength });
 };
 
 /** Decompresses the start of a file synchronously. Returns undefined if that needs a stream, as for xz or damaged data. */
-export const unpackHead = (head: Uint8Array): Uint8Array | undefined => {
+export const unpackHead = (head: Uint8Array, maxOutputLength?: number): Uint8Array | undefined => {
   const packing = packingOf(head);
   if (packing === undefined) return head;
   if (packing === 'xz') return undefined;
   try {
     return packing === 'gzip'
-      ? gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH })
-      : unpackZstdHead(head);
+      ? gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH, maxOutputLength })
+      : unpackZstdHead(head, maxOutputLength);
   } catch {
     // Streaming yields the data before the damage, and its reader reports the error.
     return undefined;
