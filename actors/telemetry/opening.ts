@@ -10,6 +10,7 @@ import { type FileSource, goesOn, type InputFile, overlaps } from './inspect.ts'
 import type { Position } from './position.ts';
 import { fileReading, noReading, syntheticReading } from './reading.ts';
 import type { Reading, Step } from './step.ts';
+import type { BadStart } from './table/reading.ts';
 import type { Connect } from './topic/reading.ts';
 
 /** Begins to read at a position that is not yet the end. */
@@ -116,7 +117,9 @@ export const openerOf = async (
     case 'postgres': {
       const { tableReading } = await import('./table/reading.ts');
       const labels: LabelTable = [];
-      return (at) => tableReading(source, at.table ?? { rows: 0 }, batchMax, labels, port);
+      const badStart: BadStart = { rows: 0, reasons: new Map() };
+      return (at) =>
+        tableReading(source, at.table ?? { rows: 0 }, batchMax, labels, port, badStart);
     }
     case 'zeek':
     case 'eve':

@@ -112,6 +112,38 @@ describe.skipIf(!hasPostgres)(`an unusual table of flows ${NEEDS_POSTGRES}`, () 
     expect(durations).toEqual([0, 2e6, 4e6]);
   });
 
+  /** Reads a table to its end. Returns the number of its flows, and why it was useless, if so. */
+  const outcomeOf = async (table: string, folder = logFolder()) => {
+    const source = { kind: 'postgres', url: server.url, table, pollMs: 0, segmentRows: 1_000 };
+    const reader = await telemetryReader(folder, source);
+    onTestFinished(() => reader.adapter.close?.());
+    let flows = 0;
+    await reader.read(({ batch, end }) => {
+      flows += batch.count;
+      return end ? 'stop' : 'on';
+    });
+    return [flows, reader.messages.find((message) => message.kind === 'useless')?.text];
+  };
+
+  test('a table is useless if all of its rows are malformed, and not only its last segment', async () => {
+    await fillFlowTable(server, 'broken', 1_002);
+    await server.execute('UPDATE broken SET tot_fwd_pkts = NULL WHERE id > 1');
+    const folder = logFolder();
+    expect(await outcomeOf('broken', folder)).toEqual([1, undefined]);
+    expect(await outcomeOf('broken', folder)).toEqual([0, undefined]);
+    await server.execute('UPDATE broken SET tot_fwd_pkts = NULL');
+    expect(await outcomeOf('broken')).toEqual([0, expect.stringContaining('1002 of 1002 rows')]);
+    await server.execute('TRUNCATE broken');
+    expect(await outcomeOf('broken')).toEqual([0, undefined]);
+  });
+
+  test('one damaged number among a few rows costs only its row', async () => {
+    await fillFlowTable(server, 'few', 3);
+    await server.execute(`ALTER TABLE few ALTER flow_byts_s TYPE TEXT;
+      UPDATE few SET flow_byts_s = '1,5' WHERE id = 1`);
+    expect(await outcomeOf('few')).toEqual([2, undefined]);
+  });
+
   test('a reader that is closed while it connects reads nothing and leaves no session behind', async () => {
     await fillFlowTable(server, 'unread', 3);
     const source = { url: server.url, table: 'unread', key: 'id' } as PostgresConfig;

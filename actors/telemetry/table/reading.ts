@@ -5,15 +5,21 @@
  */
 import { pause } from '#native/pause.ts';
 import { bytesOf } from '#proto/flow-batch.ts';
+import { ok } from '#proto/result.ts';
+import { type Account, countReason, mostOf, type Reasons } from '../account.ts';
 import type { PostgresConfig } from '../config.ts';
 import { type LabelTable, type RowWriter, rowWriter } from '../flows/rows.ts';
-import { type Notation, surveyOf } from '../flows/survey.ts';
+import { type Notation, type Survey, surveyOf, UNIT_ROWS } from '../flows/survey.ts';
 import type { TableMark } from '../position.ts';
 import { isStream } from '../recording.ts';
 import { isSampled, type Reading, type Reporter, type Step } from '../step.ts';
 import { openPages, type Page, type Pages } from './pages.ts';
 
+/** The unbroken run of malformed rows with which a table begins. It may span segments. */
+export type BadStart = { rows: number; readonly reasons: Reasons };
+
 type Segment = {
+  readonly badStart: BadStart;
   readonly source: PostgresConfig;
   readonly pages: Pages;
   readonly writer: RowWriter;
@@ -30,16 +36,31 @@ type Segment = {
 
 const EMPTY: readonly (string | null)[] = [];
 
+const surveyed = ({ notation }: Segment, { rows, columns }: Page): Survey => {
+  const seen = surveyOf(columns, notation?.dates ?? 'day-first');
+  for (const row of rows) seen.see(row.map((cell) => cell ?? ''));
+  return seen;
+};
+
 /** Malformed rows are counted and skipped, and the position advances past them. */
-const putRow = (segment: Segment, page: Page, row: number): void => {
-  const { source, writer, report } = segment;
+const putRow = (segment: Segment, page: Page, row: number, isAgreed: boolean): void => {
+  const { source, writer, report, badStart } = segment;
   const cells = page.rows[row] ?? EMPTY;
   const after = cells[page.keyAt] ?? '';
   segment.mark = { after, rows: segment.mark.rows + 1 };
   segment.taken += 1;
   const texts = cells.map((cell) => cell ?? '');
-  const why = writer.put(texts, page.columns, segment.mark.rows, segment.notation);
+  const notation = isAgreed
+    ? ok(segment.notation)
+    : surveyed(segment, { ...page, rows: [cells] }).notation();
+  const why = notation.ok
+    ? writer.put(texts, page.columns, segment.mark.rows, notation.value)
+    : notation.error;
   if (why === undefined) return;
+  if (segment.mark.rows === badStart.rows + 1) {
+    badStart.rows += 1;
+    countReason(badStart.reasons, why);
+  }
   segment.malformed += 1;
   report.emit('rows_malformed', 1);
   if (!isSampled(segment.malformed)) return;
@@ -55,21 +76,31 @@ const putRow = (segment: Segment, page: Page, row: number): void => {
 
 /**
  * Detects the notation. The first page of a growing table may be a single row, and one without a duration does not show the unit of
- * times. Throws if the rows use inconsistent notations.
+ * times. Returns whether the rows agree. A few rows cannot outvote a damaged one, so they are then read one by one. Throws if many
+ * rows use inconsistent notations.
  */
-const survey = (segment: Segment, { rows, columns }: Page): void => {
-  const seen = surveyOf(columns, segment.notation?.dates ?? 'day-first');
-  for (const row of rows) seen.see(row.map((cell) => cell ?? ''));
+const survey = (segment: Segment, page: Page): boolean => {
+  const seen = surveyed(segment, page);
   const notation = seen.notation();
+  if (!notation.ok && page.rows.length < UNIT_ROWS) return false;
   if (!notation.ok) throw new Error(`${segment.source.table} cannot be read: ${notation.error}`);
   segment.notation = notation.value;
   segment.isNotationKnown = seen.hasDuration();
+  return true;
 };
 
-const stepOf = ({ writer, mark }: Segment, fileEnd: boolean, end: boolean): Step => {
+const accountOf = ({ rows, reasons }: BadStart): Account => ({
+  what: 'rows',
+  read: rows,
+  leftOut: rows,
+  why: mostOf(reasons, rows),
+});
+
+const stepOf = ({ writer, mark, badStart }: Segment, fileEnd: boolean, end: boolean): Step => {
   const { count, vectors, columns } = writer.take();
   const batch = { shape: 'rows', count, vectors: bytesOf(vectors), columns } as const;
-  return { batch, fileEnd, end, mark };
+  const isAllBad = end && badStart.rows === mark.rows;
+  return { batch, fileEnd, end, mark, ...(isAllBad && { account: accountOf(badStart) }) };
 };
 
 const waitForMore = async ({ source, closed }: Segment): Promise<void> => {
@@ -90,14 +121,14 @@ async function* steps(segment: Segment): AsyncGenerator<Step, void, void> {
     const page = await asked.page;
     if (page === undefined) return;
     report.emit('rows_read', page.rows.length);
-    if (!segment.isNotationKnown) survey(segment, page);
+    const isAgreed = segment.isNotationKnown || survey(segment, page);
     const isFull = page.rows.length === asked.rows;
     const left = rowsMax - segment.taken - page.rows.length;
     const last = page.rows.at(-1)?.[page.keyAt] ?? undefined;
     // Fetch the next page while this one is processed.
     const ahead = isFull && left > 0 ? ask(last, left) : undefined;
     for (let row = 0; row < page.rows.length; row++) {
-      putRow(segment, page, row);
+      putRow(segment, page, row, isAgreed);
       if (segment.writer.isFull()) yield stepOf(segment, false, false);
     }
     if (left === 0 || (!isFull && source.pollMs === 0)) {
@@ -120,12 +151,13 @@ export const tableReading = (
   batchMax: number,
   labels: LabelTable,
   report: Reporter,
+  badStart: BadStart,
 ): Reading => {
   const closed = new AbortController();
   const pages = openPages(source, report);
   const writer = rowWriter(0, batchMax, labels);
   const segment: Segment = {
-    ...{ source, pages, writer, report, closed, mark },
+    ...{ source, pages, writer, report, closed, mark, badStart },
     ...{ taken: 0, malformed: 0, notation: undefined, isNotationKnown: false },
   };
   const reading = steps(segment);
