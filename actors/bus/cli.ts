@@ -279,8 +279,13 @@ list. With an embedded bus, \`replay\` needs the node to be stopped.
   --all               replay every dead letter
   --dry-run           say what would be replayed
   --set path=value    set anything in the tree`,
-  changes: ([action, ...rest]) =>
-    action === 'replay' && !rest.includes('--dry-run') ? action : undefined,
+  changes: (args) => {
+    if (args.includes('--dry-run')) return undefined;
+    if (args[0] === 'replay') return 'replay';
+    // A word would replace the first argument in the entry, and that is an option here.
+    const request = requestOf(args);
+    return typeof request !== 'string' && request.action === 'replay' ? '' : undefined;
+  },
   run: async (args, io) => {
     const request = requestOf(args);
     if (typeof request === 'string') return refuse(io, dlq, request);

@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { commands } from '#actors/bus/cli.ts';
 import { config } from '#actors/bus/config.ts';
 import { letterOf, readLetters, replay } from '#actors/bus/dead-letters.ts';
 import { EMBEDDED_FILE, openDriver } from '#actors/bus/drivers.ts';
@@ -357,4 +358,11 @@ test('the lag of a group is the sum over its topics, told when it changes', () =
   for (let k = 0; k < 100; k++) lag('t', `enforcer-${'x'.repeat(60)}-${k}`, k);
   expect(new Set(told.map(([name]) => name)).size).toBeLessThan(70);
   expect(Math.max(...told.map(([name]) => name.length))).toBeLessThanOrEqual(56);
+});
+
+test('a replay is audited wherever its options stand', () => {
+  const isAudited = (...args: string[]): boolean => commands.dlq!.changes!(args) !== undefined;
+  expect(isAudited('--all', 'replay', topology)).toBe(true);
+  expect(isAudited('--dry-run', '--all', 'replay', topology)).toBe(false);
+  expect(isAudited('--code', 'replay', 'list', topology)).toBe(false);
 });
