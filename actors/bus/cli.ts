@@ -21,6 +21,7 @@ import {
   type DeadLetter,
   isTruncated,
   marked,
+  newestOf,
   oncePerMessage,
   type Replayed,
   readLetters,
@@ -73,7 +74,8 @@ const requestOf = (args: readonly string[]): Request | string => {
   if (topic !== undefined && !known.includes(topic)) {
     return `--topic: no such topic${didYouMean(topic, known)}`;
   }
-  const max = Number(options.max ?? (action === 'replay' ? MAX_MOST : MAX_DEFAULT));
+  const wantsAll = action === 'replay' || ids.length > 0;
+  const max = Number(options.max ?? (wantsAll ? MAX_MOST : MAX_DEFAULT));
   if (!Number.isInteger(max) || max < 1 || max > MAX_MOST) return `--max takes 1 to ${MAX_MOST}`;
   const strange = ids.find((id) => !/^\d+:\d+$/.test(id));
   if (strange !== undefined) return `${strange} is not the id of a dead letter (partition:offset)`;
@@ -181,7 +183,9 @@ const replayed = (io: CliIo, results: readonly Replayed[], dryRun: boolean): num
 const act = async (io: CliIo, bus: Bus, settings: BusConfig, request: Request): Promise<number> => {
   const { action, wanted, max, dryRun } = request;
   const names = (topic: string): string => renamed(settings, topic);
-  const letters = await readLetters(bus, names, wanted, max);
+  const found = await readLetters(bus, names, wanted, max + 1);
+  const letters = newestOf(found, max);
+  if (found.length > max) io.err(`warning: older letters match too, but --max is ${max}`);
   const missing = wanted.ids?.filter((id) => !letters.some((one) => one.id === id)) ?? [];
   if (missing.length > 0) return failure(io, `there is no dead letter ${missing.join(', ')}`);
   if (action === 'list') list(io, letters);
@@ -275,8 +279,8 @@ list. With an embedded bus, \`replay\` needs the node to be stopped.
 
   --code name         only with this error code, e.g. timestamp
   --topic name        only from this topic, e.g. ai.anomalies.v1
-  --max n             at most the newest n (list, show: 100; at most 10,000)
-  --all               replay every dead letter
+  --max n             at most the newest n (list: 100; at most 10,000)
+  --all               replay every dead letter, up to --max
   --dry-run           say what would be replayed
   --set path=value    set anything in the tree`,
   changes: (args) => {

@@ -108,7 +108,7 @@ const originOf = (letter: DeadLetter, hash: string = hashOf(letter)): string =>
 const isDone = ({ headers }: DeadLetter): boolean => DONE_HEADER in headers;
 
 /** Keeps the newest `max` letters in their order. Kafka fetches each partition at its own pace, so these need not be the last. */
-const newestOf = (letters: readonly DeadLetter[], max: number): DeadLetter[] => {
+export const newestOf = (letters: readonly DeadLetter[], max: number): DeadLetter[] => {
   const newest = new Set(letters.toSorted((a, b) => a.atMs - b.atMs).slice(-max));
   return letters.filter((one) => newest.has(one));
 };

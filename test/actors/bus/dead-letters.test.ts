@@ -366,3 +366,16 @@ test('a replay is audited wherever its options stand', () => {
   expect(isAudited('--dry-run', '--all', 'replay', topology)).toBe(false);
   expect(isAudited('--code', 'replay', 'list', topology)).toBe(false);
 });
+
+test('letters beyond the limit are not left out silently', async () => {
+  const bus = await open();
+  await bus.publish(Array.from({ length: 101 }, (_, k) => letter('many', 1000 + k, 'x')));
+  await bus.close();
+  const all = await dlq('list', '--code', 'many', '--max', '101', '-o', 'json');
+  expect(all.err).toBe('');
+  const ids = lettersOf(all.out).map(({ id }) => String(id));
+  expect.soft((await dlq('show', ...ids)).err).toBe('');
+  const cut = await dlq('replay', '--code', 'many', '--max', '2', '-o', 'json');
+  expect(lettersOf(cut.out)).toMatchObject(ids.slice(-2).map((id) => ({ id })));
+  expect(cut.err).toContain('older letters match too');
+});
