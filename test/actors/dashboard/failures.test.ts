@@ -1,9 +1,10 @@
 /** What the page says when single requests fail, at the node or at a proxy in front of it. */
 import type { Page, Route } from 'playwright-core';
 import { expect, test } from 'vitest';
+import { reportAt } from '#test/kit/api/page-host.ts';
 import { PATIENCE_MS, visit, WITH_BROWSER } from './visit.ts';
 
-const { host, newPage } = visit(3);
+const { host, newPage, tellOverview } = visit(3);
 
 /** Advances the page's clock, with the live stream running, until `text` appears (or disappears, if `isShown` is false). */
 const passUntil = (page: Page, text: string | RegExp, isShown = true): Promise<void> => {
@@ -217,3 +218,24 @@ test('the start page fits a window of 320 pixels (needs chromium)', WITH_BROWSER
   await page.getByRole('region', { name: 'Latest incidents' }).getByRole('table').waitFor();
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(320);
 });
+
+test.for(['/', '/incidents', '/incidents/anomaly-0'])(
+  '%s does not take the silence of the node for the end of an attack (needs chromium)',
+  WITH_BROWSER,
+  async (view) => {
+    const page = await newPage();
+    const atMs = Date.now();
+    const json = { anomalies: [reportAt(1, atMs)], total: 1, next: null };
+    await page.route('**/api/v1/anomalies?*', (route) => route.fulfill({ json }));
+    await page.route('**/api/v1/anomalies/*', (route) =>
+      route.fulfill({ json: reportAt(0, atMs) }),
+    );
+    await page.goto(host().url + view);
+    await tellOverview(page, { atMs });
+    await page.getByRole('heading', { name: 'under way' }).waitFor();
+    await page.route('**/api/v1/dashboard/overview', (route) => route.abort());
+    await page.clock.fastForward(600_000);
+    await passUntil(page, 'The node has not answered since');
+    expect(await page.locator('h1').textContent()).toContain('under way');
+  },
+);

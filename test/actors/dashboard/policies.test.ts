@@ -5,7 +5,7 @@ import { gotoLive } from '#test/kit/api/browser.ts';
 import { policyAt, reportAt } from '#test/kit/api/page-host.ts';
 import { PATIENCE_MS, visit, WITH_BROWSER } from './visit.ts';
 
-const { host, newPage } = visit(500);
+const { host, newPage, tellOverview } = visit(500);
 
 const answer = (page: Page, path: string, json: object) =>
   page.route(`**/api/v1${path}`, (route) => route.fulfill({ json }));
@@ -63,8 +63,7 @@ test(
     await answer(page, '/anomalies?*', { anomalies, total: 1, next: null });
     await gotoLive(page, `${host().url}/incidents`);
     await page.getByText('agreed, not in force yet').waitFor();
-    await page.route('**/api/v1/{live,dashboard/overview}', (route) => route.abort());
-    await page.clock.fastForward(2 * policy.ttlS * 1000);
+    await tellOverview(page, { atMs: policy.expiresMs + 60_000 });
     await page.getByText('Nothing is under attack.').waitFor();
     expect(await page.locator('td .chip').textContent()).toBe('no policy in force');
   },

@@ -27,5 +27,13 @@ export const visit = (policies: number) => {
     await page.clock.install();
     return page;
   };
-  return { host: (): PageHost => host, newPage };
+  /** Makes an open page hear an overview with these changes. Other pages of the node are not affected. */
+  const tellOverview = async (page: Page, changes: object): Promise<void> => {
+    const usual = await (await page.request.get(`${host.url}/api/v1/dashboard/overview`)).json();
+    const json = { ...usual, ...changes, node: crypto.randomUUID() };
+    await page.route('**/api/v1/live', (route) => route.abort());
+    await page.route('**/api/v1/dashboard/overview', (route) => route.fulfill({ json }));
+    while ((await page.getByText(json.node).count()) === 0) await page.clock.runFor(1000);
+  };
+  return { host: (): PageHost => host, newPage, tellOverview };
 };

@@ -13,7 +13,7 @@ import {
 } from '../node/queries.ts';
 import { Way } from '../parts/attack-card.tsx';
 import { Judgement } from '../parts/judgement.tsx';
-import { Moment, useNow } from '../parts/moment.tsx';
+import { Moment, useKnownUntil, useNow } from '../parts/moment.tsx';
 import { PolicyCard } from '../parts/policy-card.tsx';
 import { PolicyName } from '../parts/policy-name.tsx';
 import { Answer, Chip } from '../parts/states.tsx';
@@ -27,7 +27,7 @@ import { wayOf } from '../words/way.ts';
 const Why = lazy(() => import('./why.tsx'));
 
 const Heading = ({ anomaly, attack }: { anomaly: WholeAnomaly; attack: Attack }) => {
-  const nowMs = useNow();
+  const nowMs = useKnownUntil();
   const { type, srcIp, dstIp } = anomaly;
   const state = isUnderWay(attack, nowMs) ? 'under way' : `over for ${span(nowMs - attack.lastMs)}`;
   return (
@@ -98,9 +98,9 @@ const useAttackOf = (
 };
 
 const Shown = ({ anomaly }: { anomaly: WholeAnomaly }) => {
-  const nowMs = useNow(5000);
+  const nowMs = useKnownUntil();
   const { data: reported, isPending } = useAnomalies();
-  const attack = useAttackOf(anomaly, reported?.anomalies, nowMs);
+  const attack = useAttackOf(anomaly, reported?.anomalies, useNow(5000));
   // The displayed policy stays on the page even after it is removed or expires.
   const [answer, setAnswer] = useState(anomaly.chain?.policy?.id);
   const id = answer ?? attack.answers[0]?.id;

@@ -3,7 +3,7 @@ import { Link, useSearchParams } from 'wouter';
 import { searchable, searchFor } from '#proto/search.ts';
 import { useAttacks } from '../node/attacks.ts';
 import { useAnomalies } from '../node/queries.ts';
-import { Moment, useNow } from '../parts/moment.tsx';
+import { Moment, useKnownUntil, useNow } from '../parts/moment.tsx';
 import { Answer, Blank, Chip } from '../parts/states.tsx';
 import { type Attack, isUnderWay } from '../words/attacks.ts';
 import { UNNAMED_TARGET, unnamedSource } from '../words/ends.ts';
@@ -75,8 +75,8 @@ const Table = ({ attacks, nowMs }: { attacks: readonly Attack[]; nowMs: number }
 
 export const Incidents = () => {
   const anomalies = useAnomalies();
-  const nowMs = useNow(5000);
-  const all = useAttacks(anomalies.data?.anomalies, nowMs) ?? [];
+  const nowMs = useKnownUntil();
+  const all = useAttacks(anomalies.data?.anomalies, useNow(5000)) ?? [];
   const [search, setSearch] = useSearchParams();
   const words = search.get('find') ?? '';
   return (

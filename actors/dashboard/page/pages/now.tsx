@@ -137,14 +137,15 @@ export const Now = () => {
   if (overview === undefined) return <h1>Asking the node …</h1>;
   // Wait for the policies, or attacks would be shown as having none.
   const attacks = policies.isPending ? undefined : matched;
+  // Attacks are judged at the node's last answer, because its silence does not end them.
   const facts = {
-    nowMs,
+    nowMs: overview.atMs,
     attacks,
     consensus: overview.consensus,
     enforcement: overview.enforcement,
   };
   const isKnown = attacks !== undefined || anomalies.error !== null;
-  const current = attacks?.filter((one) => isUnderWay(one, nowMs)) ?? [];
+  const current = attacks?.filter((one) => isUnderWay(one, facts.nowMs)) ?? [];
   const gravest = current.toSorted((a, b) => b.severity - a.severity || b.lastMs - a.lastMs)[0];
   return (
     <>

@@ -23,6 +23,9 @@ export const useNow = (everyMs = 1000): number => {
   return now + aheadMs;
 };
 
+/** The node's time when it last answered. An attack ends by a lack of reports, which says nothing while the node is not heard. */
+export const useKnownUntil = (): number => useLive().overview?.atMs ?? Date.now();
+
 export const Moment = ({ ms, seconds = false }: { ms: number; seconds?: boolean }) => {
   const { aheadMs } = useLive();
   const write = seconds ? clock.second : clock.short;
