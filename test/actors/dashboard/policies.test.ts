@@ -1,6 +1,7 @@
 /** What the page says of policies as they grow in number, end and are extended. */
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
+import { attacksOf } from '#actors/dashboard/page/words/attacks.ts';
 import { gotoLive } from '#test/kit/api/browser.ts';
 import { policyAt, reportAt } from '#test/kit/api/page-host.ts';
 import { PATIENCE_MS, visit, WITH_BROWSER } from './visit.ts';
@@ -216,3 +217,17 @@ test(
     await waits.getByRole('link', { name: held.targets[0]! }).waitFor();
   },
 );
+
+test('the limit on a victim does not answer the flood of an allowed source', () => {
+  const flood = reportAt(0, 0);
+  const limit = { ...policyAt(0, 0), action: 'rate_limit', targets: [flood.dstIp] };
+  const allow = { ...policyAt(0, 0), action: 'allow', anomaly: '' };
+  const allowances = [allow, { ...allow, active: false }, { ...allow, targets: ['10.9.9.9'] }];
+  const states = allowances.map((one) => attacksOf([flood], [limit, one])[0]!.state);
+  expect(states).toEqual(['open', 'enforced', 'enforced']);
+});
+
+test('a policy that the agent has ended is not said to be on its way', () => {
+  const policy = { ...policyAt(0, 0), enforcement: { status: 'removed', reason: 'allowed' } };
+  expect(attacksOf([reportAt(0, 0)], [policy])[0]!.state).toBe('open');
+});

@@ -70,7 +70,8 @@ export const stateOf = (answers: readonly Answering[]): Attack['state'] => {
   if (applied.some(({ reason }) => !isDry(reason))) return 'enforced';
   if (applied.length > 0) return 'watched';
   if (words.some(({ status }) => status === 'held')) return 'held';
-  return active.length > 0 ? 'agreed' : 'open';
+  // The chain still counts a policy that the agent has refused, or has ended for an allowance.
+  return active.some(({ enforcement }) => enforcement?.status !== 'removed') ? 'agreed' : 'open';
 };
 
 type Group = { readonly reports: Reported[] };
@@ -89,6 +90,9 @@ const answersTo = (
   let hasNarrow = false;
   for (const { policy, reach } of candidates) {
     const reached = ids.has(policy.anomaly) ? 'whole' : reach(ends);
+    if (reached === 'allowed' && stateOf([policy]) === 'enforced') {
+      return { answers: [], state: 'open' };
+    }
     if (reached === 'whole') answers.push(policy);
     hasNarrow ||= reached === 'narrow' && policy.active;
   }

@@ -21,17 +21,20 @@ type Ends = {
 };
 
 /** narrow: only some ports or protocols. The list of reports names neither, so they may or may not be those of the attack. */
-export type Reach = (ends: Ends) => 'whole' | 'narrow' | 'none';
+export type Reach = (ends: Ends) => 'whole' | 'narrow' | 'allowed' | 'none';
 
 const EVERY_PROTOCOL = /^(?:all|any|\*)$/i;
 
 /** Parses the targets once, because each policy is compared with hundreds of attacks. */
 export const reachOf = (policy: Aimed): Reach => {
   const { action, anomaly, targets, direction, ports, protocols } = policy;
-  if (action === 'allow') return () => 'none';
   const networks = targets.flatMap((text) => parseNetwork(text) ?? []);
   const names = (address: Address | undefined): boolean =>
     address !== undefined && networks.some((one) => contains(one, address));
+  // An allowed source passes the limit on its victim, which stays in force for others.
+  if (action === 'allow') {
+    return ({ type, source }) => (isDenial(type) && names(source) ? 'allowed' : 'none');
+  }
   const hasAllProtocols =
     protocols.length === 0 || protocols.some((one) => EVERY_PROTOCOL.test(one));
   const width = ports.length === 0 && hasAllProtocols ? 'whole' : 'narrow';
