@@ -223,6 +223,7 @@ test('nobody calls blocked what is only watched, held, or behind the brake', () 
   expect(inForceSays(8, agent({ byStatus }))).toBe('5 policies are in force, 3 wait for you.');
   expect(inForceSays(8, agent({ byStatus, backend: 'noop' }))).toMatch(/^Nothing is blocked/);
   expect(inForceSays(8, agent({ byStatus, brake }))).toMatch(/^Nothing is blocked/);
+  expect(inForceSays(8, agent({ brake, fault: 'nft failed' }))).toMatch(/may still be in force/);
 });
 
 test('the way of an attack begins with its first packet, unless that is from another time', () => {

@@ -1,12 +1,14 @@
 /** What is blocked now, and until when. */
 import { count } from './format.ts';
-import type { Enforcement } from './now.ts';
+import { type Enforcement, RULES_MAY_REMAIN } from './now.ts';
 
 /** `agreed` is the number of active policies on the chain. `agent` is null if this node has none. */
 export const inForceSays = (agreed: number, agent: Enforcement | null): string => {
   const policies = count(agreed, 'policy is', 'policies are');
   if (agent === null) return `${policies} agreed on.`;
-  if (agent.brake !== null) return 'Nothing is blocked: the brake is on.';
+  if (agent.brake !== null) {
+    return agent.fault === null ? 'Nothing is blocked: the brake is on.' : RULES_MAY_REMAIN;
+  }
   const { applied = 0, held = 0 } = agent.byStatus;
   const waiting = held === 0 ? '' : `, ${count(held, 'waits', 'wait')} for you`;
   if (agent.backend === 'noop') return `Nothing is blocked: the agent only watches${waiting}.`;
