@@ -239,3 +239,31 @@ test.for(['/', '/incidents', '/incidents/anomaly-0'])(
     expect(await page.locator('h1').textContent()).toContain('under way');
   },
 );
+
+test(
+  'the pipeline stalls only at stages of this node, and counts anew after a restart (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    await page.goto(host().url);
+    const startMs = Date.now() + 3_600_000;
+    const tell = (second: number, n: number, stalled: string[] = []): Promise<void> => {
+      const idle = { flows: 0, detections: 0, committed: 0, rejected: 0, applied: 0, acked: 0 };
+      const stages = { ...idle, published: n, policies: n };
+      return tellOverview(page, {
+        atMs: startMs + second * 1000,
+        stages,
+        enforcement: null,
+        stalled,
+      });
+    };
+    await tell(0, 5);
+    await tell(1, 6);
+    await tell(30, 6);
+    expect.soft(await page.getByText('stands still').count()).toBe(0);
+    await tell(31, 6, ['replicas', 'enforcement']);
+    expect(await page.getByText('stands still').count()).toBe(2);
+    await tell(40, 0);
+    expect(await page.locator('.pipe').textContent()).not.toContain('-5');
+  },
+);

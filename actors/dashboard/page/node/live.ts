@@ -43,8 +43,9 @@ const change = (next: Partial<Live>): void => {
 
 const heard = (frame: Overview): void => {
   const heardMs = Date.now();
-  // A node that has started again counts from zero.
-  const isSame = frame.stages.flows >= (live.overview?.stages.flows ?? 0);
+  // A node that has started again counts from zero. Which stages it counts depends on its role.
+  const before: { readonly [stage: string]: number } = live.overview?.stages ?? {};
+  const isSame = Object.entries(frame.stages).every(([stage, n]) => n >= (before[stage] ?? 0));
   // Frames from before the node's clock was set back would stay until it has caught up with them.
   const isRecent = ({ atMs }: Overview): boolean =>
     atMs <= frame.atMs && frame.atMs - atMs < RATES_MS;

@@ -42,6 +42,12 @@ const useDelays = (): { readonly [S in Stage]?: number | undefined } => {
   return { committed: median(agreed), applied: median(first) };
 };
 
+/** A stage that runs on another node is never counted here. */
+const runs = ({ consensus, enforcement, stalled = [] }: Overview, stage: Stage): boolean => {
+  if (stage === 'committed') return consensus !== null || stalled.includes('replicas');
+  return stage !== 'applied' || enforcement !== null || stalled.includes('enforcement');
+};
+
 export const Pipeline = ({ minute }: { minute: readonly Overview[] }) => {
   const delays = useDelays();
   return (
@@ -55,6 +61,7 @@ export const Pipeline = ({ minute }: { minute: readonly Overview[] }) => {
           // Flows are numerous and shown as a rate. The other stages are shown as counts.
           const shown = stage === 'flows' ? flow?.perSecond : flow?.passed;
           const delay = delays[stage];
+          const isHere = minute.some((frame) => runs(frame, stage));
           return (
             <li key={stage}>
               <b>{shown === undefined ? '…' : figure(shown)}</b>
@@ -62,7 +69,7 @@ export const Pipeline = ({ minute }: { minute: readonly Overview[] }) => {
                 {typeof label === 'string' ? label : label[shown === 1 ? 0 : 1]}
                 {delay !== undefined && `, mostly in ${span(delay)}`}
               </small>
-              {still !== undefined && standsStill(minute, ...still) && (
+              {isHere && still !== undefined && standsStill(minute, ...still) && (
                 <small className="bad">
                   <br />
                   stands still
