@@ -267,3 +267,17 @@ test(
     expect(await page.locator('.pipe').textContent()).not.toContain('-5');
   },
 );
+
+test(
+  'the committee is shown when it is stalled, and before its first block (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    await page.goto(`${host().url}/committee`);
+    await tellOverview(page, { stalled: ['replicas'] });
+    expect.soft(await page.locator('.blank').textContent()).toContain('of this node answers');
+    const asked = page.waitForRequest('**/api/v1/blocks?*');
+    await tellOverview(page, { height: 0, consensus: { committee: [], replicas: [], silent: [] } });
+    expect((await asked).url()).toContain('limit=1');
+  },
+);

@@ -117,6 +117,13 @@ export const Committee = () => {
   const validators = useAnswer<Validators>('/validators', 10_000);
   if (overview === undefined) return <p className="soft">Asking the node …</p>;
   const { consensus } = overview;
+  if (consensus === null && overview.stalled?.includes('replicas')) {
+    return (
+      <Blank title="No validator of this node answers.">
+        <Link href="/actors">See the actors</Link>
+      </Blank>
+    );
+  }
   if (consensus === null) {
     return (
       <Blank title="No validator runs on this node.">Their own nodes show the committee.</Blank>

@@ -79,7 +79,7 @@ export const Blocks = ({ newest, nameOf }: { newest: number } & Names) => {
   const [search, setSearch] = useSearchParams();
   const last = Math.min(head, Number(search.get('blocks') ?? head) || head);
   const from = Math.max(1, last - SHOWN + 1);
-  const list = useAnswer<List>(`/blocks?from=${from}&limit=${last - from + 1}`);
+  const list = useAnswer<List>(`/blocks?from=${from}&limit=${Math.max(1, last - from + 1)}`);
   return (
     <section className="card wide stack" aria-labelledby="blocks">
       <div className="top">
