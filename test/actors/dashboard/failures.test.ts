@@ -281,3 +281,19 @@ test(
     expect((await asked).url()).toContain('limit=1');
   },
 );
+
+test.for(['pasted…', 'refused'])(
+  'the token %s is not kept after its login has failed (needs chromium)',
+  WITH_BROWSER,
+  async (token) => {
+    const page = await newPage();
+    await page.goto(`${host().url}/settings`);
+    await page.getByRole('button', { name: 'Log in' }).click();
+    await page.getByRole('button', { name: 'with the token' }).click();
+    await page.route('**/api/v1/session', (route) => route.fulfill({ status: 429 }));
+    await page.getByLabel('Token of the operator').fill(token);
+    await page.keyboard.press('Enter');
+    expect.soft(await page.getByRole('alert').textContent()).not.toContain('does not answer');
+    expect(await page.evaluate('JSON.stringify(sessionStorage)')).not.toContain(token);
+  },
+);

@@ -17,8 +17,14 @@ const logIn = async (data: FormData, isByToken: boolean): Promise<void> => {
     await ask('/login', { method: 'POST', body: { name: word('name'), password: word('secret') } });
     return;
   }
-  logInWith(word('secret').trim());
-  const session = await ask<Session>('/session');
+  const token = word('secret').trim();
+  // The browser would refuse to send it, which looks like a node that does not answer.
+  if (/[^ -~]/.test(token)) throw new Error('That is not a token: it has characters beyond ASCII.');
+  logInWith(token);
+  const session = await ask<Session>('/session').catch((fault: unknown) => {
+    logInWith('');
+    throw fault;
+  });
   if (session.by === 'operator-token') return;
   logInWith('');
   throw new Error('That is not the token of this node.');
