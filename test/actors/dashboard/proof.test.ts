@@ -8,6 +8,9 @@ import { provenPolicy, verifyCommitProof } from '#proto/commit-proof.ts';
 import { scopeOf } from '#proto/policy-scope.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { FORGERIES, flipped, honest, trust } from '#test/kit/chain/proof-forgeries.ts';
+import { visit, WITH_BROWSER } from './visit.ts';
+
+const { host, newPage } = visit(0);
 
 const SEED = 20_261_220;
 const genesis = testGenesis();
@@ -93,3 +96,24 @@ test('a browser trusts the first genesis of a node, and another one only after a
   expect(pinnedBy(store, { ...genesis, chainId: 'other' }, crypto).kind).toBe('trusted');
   expect(pinnedBy(store, { chainId: 'x' }, crypto).kind).toBe('unreadable');
 });
+
+test(
+  'the advice to compare a new genesis stays, and the clock causes no further checks (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    const json = { ...shown, acks: [], enforcement: null };
+    await page.route('**/api/v1/policies/*', (route) => route.fulfill({ json }));
+    await page.route('**/api/v1/genesis', (route) => route.fulfill({ json: { genesis } }));
+    await page.goto(`${host().url}/enforcement/${shown.id}`);
+    const note = page.getByText('Your browser checked');
+    await note.waitFor();
+    // Each check begins by decoding the proof.
+    await page.evaluate(
+      'checks = 0; decode = atob; void (atob = (text) => (checks++, decode(text)))',
+    );
+    await page.clock.runFor(3000);
+    expect.soft(await note.textContent()).toContain('for the first time');
+    expect(await page.evaluate('checks')).toBe(0);
+  },
+);

@@ -1,5 +1,5 @@
 /** Says whether a policy is what the committee agreed on, as this browser has found out. */
-import { useState } from 'react';
+import { memo, useState } from 'react';
 import type { WholePolicy } from '../node/answers.ts';
 import { useAnswer } from '../node/queries.ts';
 import { Moment } from '../parts/moment.tsx';
@@ -8,6 +8,9 @@ import { figure } from '../words/format.ts';
 import { checkPolicy } from './check.ts';
 import { crypto } from './crypto.ts';
 import { type Pinned, pin, pinnedBy } from './pinned.ts';
+
+/** The hash that was pinned since the page was loaded. Only one drawing finds it new, which is too short to read the advice. */
+let newlyPinned: string | undefined;
 
 const Another = ({
   sha256,
@@ -65,7 +68,7 @@ const Checked = ({
       <p className="soft">
         Your browser checked the signatures itself, against the genesis{' '}
         <code>{trusted.sha256}</code>.
-        {trusted.isFirst &&
+        {trusted.sha256 === newlyPinned &&
           ' It has seen that one for the first time: compare it with what node runtime genesis prints.'}
       </p>
     </>
@@ -79,6 +82,7 @@ const Proof = ({ policy }: { policy: WholePolicy }) => {
     <Answer of={genesis}>
       {(data) => {
         const found = pinnedBy(localStorage, data.genesis, crypto);
+        if (found.kind === 'trusted' && found.isFirst) newlyPinned = found.sha256;
         if (found.kind === 'trusted') return <Checked policy={policy} trusted={found} />;
         if (found.kind === 'unreadable') {
           return (
@@ -99,4 +103,5 @@ const Proof = ({ policy }: { policy: WholePolicy }) => {
   );
 };
 
-export default Proof;
+// Its card is drawn every second, which is too often to verify signatures.
+export default memo(Proof);
