@@ -231,3 +231,15 @@ test('a policy that the agent has ended is not said to be on its way', () => {
   const policy = { ...policyAt(0, 0), enforcement: { status: 'removed', reason: 'allowed' } };
   expect(attacksOf([reportAt(0, 0)], [policy])[0]!.state).toBe('open');
 });
+
+test(
+  'a policy is found by an id with reserved characters (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    const id = encodeURIComponent('soar:10.0.0.0/24 #7');
+    const asked = page.waitForRequest('**/api/v1/policies/*');
+    await page.goto(`${host().url}/enforcement/${id}`);
+    expect((await asked).url().split('/').at(-1)).toBe(id);
+  },
+);

@@ -49,7 +49,9 @@ const Messages = ({ transactions, receipts }: Shown) => (
                 {receipt !== undefined && receipt.policyId !== '' && (
                   <>
                     {', led to '}
-                    <Link href={`/enforcement/${receipt.policyId}`}>a policy</Link>
+                    <Link href={`/enforcement/${encodeURIComponent(receipt.policyId)}`}>
+                      a policy
+                    </Link>
                   </>
                 )}
                 {receipt !== undefined && receipt.suppressed !== '' && (

@@ -157,7 +157,7 @@ const Shown = ({ anomaly }: { anomaly: WholeAnomaly }) => {
           {others.map((one) => (
             <p key={one.id}>
               Also in force:{' '}
-              <Link href={`/enforcement/${one.id}`}>
+              <Link href={`/enforcement/${encodeURIComponent(one.id)}`}>
                 <PolicyName policy={one} />
               </Link>
             </p>

@@ -8,9 +8,12 @@ import { Answer } from '../parts/states.tsx';
 /** Indents the rule for display only. The proof is checked against its exact bytes. */
 const spaced = (rule: string): string => JSON.stringify(JSON.parse(rule), null, 2);
 
+/** The router decodes all but the characters that are reserved in a URL, which the id of an operator's policy may have. */
+const RESERVED = /%(?:2[346BCF]|3[ABDF]|40)/gi;
+
 export const PolicyPage = () => {
   const { id = '' } = useParams();
-  const policy = usePolicy(id);
+  const policy = usePolicy(id.replace(RESERVED, decodeURIComponent));
   return (
     <Answer of={policy}>
       {(data) => (
