@@ -243,3 +243,15 @@ test(
     expect((await asked).url().split('/').at(-1)).toBe(id);
   },
 );
+
+test('an order in a block links to its policy only (needs chromium)', WITH_BROWSER, async () => {
+  const page = await newPage();
+  await answer(page, '/blocks/1', {
+    header: { height: 1, view: 1, proposerId: 'v1', timeMs: 0 },
+    proof: { signers: [] },
+    transactions: [{ id: 'tx', kind: 'policy', bytes: 1 }],
+    receipts: [{ id: 'message', status: 'applied', policyId: 'a/b', suppressed: '' }],
+  });
+  await page.goto(`${host().url}/committee/blocks/1`);
+  expect(await page.locator('td a').first().getAttribute('href')).toBe('/enforcement/a%2Fb');
+});

@@ -12,9 +12,9 @@ import { bytes, count, figure } from '../words/format.ts';
 
 type Shown = AnswerOf<'GET /blocks/:height'>;
 
+/** An order has no page of its own, and its id is not that of its policy. */
 const PAGES = lookupTable<string>({
   anomaly: '/incidents/',
-  policy: '/enforcement/',
 });
 
 const Messages = ({ transactions, receipts }: Shown) => (
