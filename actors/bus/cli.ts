@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isThere } from '#native/access.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
-import { readArguments } from '#runtime/cli/arguments.ts';
+import { actionIn, readArguments } from '#runtime/cli/arguments.ts';
 import {
   type CliIo,
   type CliModule,
@@ -283,13 +283,8 @@ list. With an embedded bus, \`replay\` needs the node to be stopped.
   --all               replay every dead letter, up to --max
   --dry-run           say what would be replayed
   --set path=value    set anything in the tree`,
-  changes: (args) => {
-    if (args.includes('--dry-run')) return undefined;
-    if (args[0] === 'replay') return 'replay';
-    // A word would replace the first argument in the entry, and that is an option here.
-    const request = requestOf(args);
-    return typeof request !== 'string' && request.action === 'replay' ? '' : undefined;
-  },
+  changes: (args) =>
+    actionIn(args, OPTIONS) === 'replay' && !args.includes('--dry-run') ? 'replay' : undefined,
   run: async (args, io) => {
     const request = requestOf(args);
     if (typeof request === 'string') return refuse(io, dlq, request);

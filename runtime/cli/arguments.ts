@@ -76,6 +76,12 @@ export const readArguments = <const O extends OptionKinds>(
   }
 };
 
+/** The first argument that is neither an option nor an option's value. Undefined if there is none, or if the options are wrong. */
+export const actionIn = (args: readonly string[], kinds: OptionKinds): string | undefined => {
+  const parsed = readArguments(args, kinds, [], args.length);
+  return parsed.ok ? parsed.value.positionals[0] : undefined;
+};
+
 /** Takes `-o json`, `--output json` (or `text`) off the arguments of any command. */
 export const takeOutput = (
   args: readonly string[],

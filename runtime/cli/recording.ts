@@ -33,12 +33,14 @@ const settingShown = (word: string): string => {
   return `${before}${Object.values(redact({ [name]: value }, above) as object)[0]}`;
 };
 
-/** Joins the arguments into one line, and masks settings and the argument after an option whose name marks it as secret. */
-const typed = (args: readonly string[]): string => {
+/** Joins the arguments other than the action, and masks settings and the argument after an option whose name marks it as secret. */
+const typed = (args: readonly string[], action: string): string => {
   const isHidden = (k: number): boolean => /^--[^=]+$/.test(args[k] ?? '') && isSecret(args[k]!);
   const shown = (word: string, k: number): string =>
     args[k - 1] === '--set' || word.startsWith('--set=') ? settingShown(word) : word;
-  return args.map((word, k) => (isHidden(k - 1) ? MASK : shown(word, k))).join(' ');
+  const actionAt = action === '' ? -1 : args.indexOf(action);
+  const words = args.map((word, k) => (isHidden(k - 1) ? MASK : shown(word, k)));
+  return words.filter((_, k) => k !== actionAt).join(' ');
 };
 
 /** Records a command as soon as it has loaded its topology. The caller records the outcome with `tell`. */
@@ -125,7 +127,7 @@ export const runRecorded = async (
 ): Promise<number> => {
   const word = command.changes?.(args);
   if (word === undefined) return command.run(args, io);
-  const target = typed(word === '' ? args : args.slice(1));
+  const target = typed(args, word);
   const about = { who: operatorName(), action: `${name} ${word}`.trim(), target };
   const begun = newIntervention(about, Date.now());
   const { tell, topology } = telling(begun, io, actorsRoot);

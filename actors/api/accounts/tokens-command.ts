@@ -1,5 +1,5 @@
 /** `tokens`: which programs may call the API. */
-import { readArguments, readDuration } from '#runtime/cli/arguments.ts';
+import { actionIn, readArguments, readDuration } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, failure, refuse } from '#runtime/cli/command.ts';
 import { withoutSecrets } from '#runtime/topology/secrets.ts';
 import { summaries } from '../summaries.ts';
@@ -81,10 +81,12 @@ revoke takes the token itself too. A running node applies changes at once.
   --role viewer     what the program may do: look (the default), act, or administer
   --for 90d         its lifetime: a number with h, d or w; at most a year
   --only /metrics   restrict it to this path below /api/v1 and its subpaths; can be repeated`,
-  changes: ([action]) => (action === 'list' ? undefined : action),
+  changes: (args) => {
+    const action = actionIn(args, KINDS);
+    return action === 'list' ? undefined : action;
+  },
   run: async (args, io) => {
-    const [action] = args;
-    const named = action === 'list' ? [] : ['the name of the token'];
+    const named = actionIn(args, KINDS) === 'list' ? [] : ['the name of the token'];
     const parsed = readArguments(args, KINDS, ['an action (add, list, revoke)', ...named], 1);
     if (!parsed.ok) return refuse(io, tokens, parsed.error);
     const { options, positionals } = parsed.value;

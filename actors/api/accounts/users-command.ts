@@ -1,5 +1,5 @@
 /** `users`: who may log in to the API. */
-import { readArguments } from '#runtime/cli/arguments.ts';
+import { actionIn, readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, failure, refuse } from '#runtime/cli/command.ts';
 import { summaries } from '../summaries.ts';
 import { type Accounts, changeAccounts, NAME, NAME_RULE, readAccounts, type User } from './file.ts';
@@ -69,6 +69,8 @@ const change = async (io: CliIo, file: string, name: string): Promise<number> =>
   return done(io, name, 'has a new password, and is logged out');
 };
 
+const KINDS = { ...SET, role: { type: 'string' } } as const;
+
 export const users: Command = {
   summary: summaries.users,
   usage: `users add|remove|password <name> [topology] [--role viewer|operator|admin] [--set path=value]
@@ -77,14 +79,15 @@ export const users: Command = {
 Manages the API users of that topology (by default ${TOPOLOGY}). A running node applies changes at once: a user who
 is removed or gets a new password is logged out. The password is read from a prompt or from standard input.
   --role viewer   what a new user may do: look (the default), act, or administer`,
-  changes: ([action]) => (action === 'list' ? undefined : action),
+  changes: (args) => {
+    const action = actionIn(args, KINDS);
+    return action === 'list' ? undefined : action;
+  },
   run: async (args, io) => {
-    const kinds = { ...SET, role: { type: 'string' } } as const;
-    const [action] = args;
-    const named = action === 'list' ? [] : ['the name of the user'];
+    const named = actionIn(args, KINDS) === 'list' ? [] : ['the name of the user'];
     const parsed = readArguments(
       args,
-      kinds,
+      KINDS,
       ['an action (add, list, remove, password)', ...named],
       1,
     );

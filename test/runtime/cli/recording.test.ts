@@ -2,7 +2,10 @@
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { newToken } from '#actors/api/accounts/tokens.ts';
+import { tokens } from '#actors/api/accounts/tokens-command.ts';
+import { users } from '#actors/api/accounts/users-command.ts';
 import { lettersIn } from '#actors/audit/inbox.ts';
+import { commands } from '#actors/bus/cli.ts';
 import { reportOutcomes } from '#actors/enforcer/decisions/report.ts';
 import { err } from '#proto/result.ts';
 import { type CliIo, type Command, failure } from '#runtime/cli/command.ts';
@@ -11,7 +14,12 @@ import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
-const deedOf = async (act: (io: CliIo) => number, json: boolean, args: string[]) => {
+const deedOf = async (
+  act: (io: CliIo) => number,
+  json: boolean,
+  args: string[],
+  changes: NonNullable<Command['changes']> = () => '',
+) => {
   const folder = temporaryFolder();
   onTestFinished(folder.remove);
   const view = { node: { dataDir: folder.path }, actors: [{ actor: 'audit', path: 'audit' }] };
@@ -20,7 +28,7 @@ const deedOf = async (act: (io: CliIo) => number, json: boolean, args: string[])
     topology: async () => view as unknown as TopologyView,
   };
   const command: Command = {
-    ...{ summary: '', usage: '', changes: () => '' },
+    ...{ summary: '', usage: '', changes },
     run: (_, own) => own.topology('t.yaml').then(() => act(own)),
   };
   await runRecorded('some', command, args, io, ACTORS_ROOT).catch(() => undefined);
@@ -65,6 +73,22 @@ test.each([
 ])('%s is recorded as %s', async (typed, target) => {
   expect(await deedOf(() => 0, false, typed.split(' '))).toMatchObject({ target });
 });
+
+test.each([
+  ['add', users],
+  ['revoke', tokens],
+  ['replay', commands.dlq!],
+])(
+  '%s is recorded by its name and without secrets if options precede it',
+  async (word, { changes }) => {
+    const options = ['--set', 'n.webhook.url=https://hooks/hunter2', '--data', 'list'];
+    expect(await deedOf(() => 0, false, [...options, word, 'x'], changes)).toMatchObject({
+      action: `some ${word}`,
+      target: '--set n.webhook.url=https://hooks/*** --data list x',
+    });
+    expect(await deedOf(() => 0, false, [...options, 'list'], changes)).toBeUndefined();
+  },
+);
 
 test('a fault that is thrown is the reason', async () => {
   const act = (): never => {
