@@ -8,6 +8,7 @@ import { fromHex, hex, utf8 } from './bytes.ts';
 import { type Committee, committeeOf, VALIDATORS_MAX } from './consensus/committee.ts';
 import type { Crypto } from './crypto.ts';
 import { canonicalJson, parseJson } from './json.ts';
+import { networkSchema } from './network-schema.ts';
 import { err, ok, type Result } from './result.ts';
 import { textOf, UNREADABLE } from './text.ts';
 
@@ -104,7 +105,7 @@ export const genesisSchema = z.strictObject({
   producers: z.array(producerSchema).max(4096),
   parameters: parametersSchema,
   neverBlock: z
-    .array(z.union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()]))
+    .array(networkSchema)
     .max(4096)
     .describe('Networks and addresses that no policy may block'),
 });

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { cidrSchema, networkSchema } from '#proto/network-schema.ts';
 import { POLICY_SCOPES } from '#proto/policy-rule.ts';
 import { BACKENDS } from './backends/backend.ts';
 import { FAILSAFE_DEFAULT, parseFailsafe } from './guardrails/failsafe-ports.ts';
@@ -27,7 +28,7 @@ const kubernetes = z.strictObject({
     .default({})
     .describe('Labels that select the protected pods; if empty, all pods of the namespaces'),
   clusterNetworks: z
-    .array(z.union([z.cidrv4(), z.cidrv6()]))
+    .array(cidrSchema)
     .max(256)
     .default([])
     .describe('Networks of pods, services and nodes, whose addresses a NetworkPolicy cannot deny'),
@@ -127,7 +128,7 @@ const settings = z.strictObject({
       'Scopes for which this agent is a canary. It enforces a policy with canary_scope only if its target.scope is listed; others fail with not-canary',
     ),
   neverBlock: z
-    .array(z.union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()]))
+    .array(networkSchema)
     .max(4096)
     .default([])
     .describe(

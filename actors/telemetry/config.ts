@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { networkSchema } from '#proto/network-schema.ts';
 import { brokers, sasl, tls } from '#runtime/bus/kafka/access.ts';
 import { DATE_ORDERS } from './flows/times.ts';
 
@@ -10,7 +11,7 @@ const file = z
 const none = z.strictObject({ kind: z.literal('none') }).describe('No traffic');
 
 const tunnelsFrom = z
-  .array(z.union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()]))
+  .array(networkSchema)
   .max(256)
   .default([])
   .describe(
@@ -135,7 +136,7 @@ const netflow = z
       .describe('An IP address to listen on (0.0.0.0 for all of them)'),
     port: z.int().min(0).max(65_535).default(2055).describe('UDP port; 0 picks a free one'),
     from: z
-      .array(z.union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()]))
+      .array(networkSchema)
       .min(1)
       .max(256)
       .default(['127.0.0.0/8', '::1'])

@@ -48,6 +48,7 @@ test('a fault is named by its field', () => {
     ['ports', { ...genesis, ports: 1 }],
     ['validators.0.weight', { ...genesis, validators: [{ ...genesis.validators[0], weight: 0 }] }],
     ['neverBlock.0', { ...genesis, neverBlock: ['10.0.0.0/33'] }],
+    ['neverBlock.0', { ...genesis, neverBlock: ['::1/1.5'] }],
     ['parameters.ttlLadderS', testGenesis({ ttlLadderS: [] })],
     ['parameters.nonceTtlMs', testGenesis({ nonceTtlMs: 600_000, blockTimeSkewMs: 300_001 })],
     ['name v1', { ...genesis, validators: [genesis.validators[0], genesis.validators[0]] }],
