@@ -70,10 +70,11 @@ test(
   async () => {
     const page = await newPage();
     const far = { name: 'far', path: 'far', kind: 'actor', at: 'away', state: 'starting' };
+    const child = { ...far, name: 'tim', path: 'tim', state: 'running' };
     const figures = { thread: 0, restarts: 0, messages: 0, depth: 0, threadMemoryBytes: 1 << 20 };
     const actors = [{ ...far, ...figures, handledMs: { p50: 1, p99: 1 } }];
     await page.route('**/api/v1/runtime/tree', (route) =>
-      route.fulfill({ json: { children: [far] } }),
+      route.fulfill({ json: { children: [{ ...far, children: [child] }] } }),
     );
     await page.route('**/api/v1/runtime/actors', (route) =>
       route.fulfill({ json: { atMs: 1, actors, threads: [], residentBytes: 1 } }),
@@ -81,6 +82,7 @@ test(
     await page.goto(`${host().url}/actors`);
     const row = page.locator('tr', { has: page.getByTitle('far') });
     expect(await row.textContent()).toBe('farunreachableon the node away');
+    expect(await page.locator('tr').last().textContent()).toBe('timrunningon the node away');
   },
 );
 

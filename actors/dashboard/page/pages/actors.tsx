@@ -14,6 +14,7 @@ import { Traces } from './traces.tsx';
 type Tree = AnswerOf<'GET /runtime/tree'>;
 type Numbers = AnswerOf<'GET /runtime/actors'>;
 type Actor = Numbers['actors'][number];
+type Remote = Pick<Actor, 'path' | 'at' | 'state' | 'suspended'>;
 
 const RENEWED_MS = 3000;
 const INDENT_PX = 14;
@@ -119,7 +120,7 @@ const Row = ({
 );
 
 /** This node has only a stand-in for the actor, so it knows no figures of it and cannot intervene. */
-const RemoteRow = ({ actor, depth, name }: { actor: Actor; depth: number; name: string }) => {
+const RemoteRow = ({ actor, depth, name }: { actor: Remote; depth: number; name: string }) => {
   const standing = stateOf(actor);
   return (
     <tr>
@@ -163,10 +164,14 @@ const Table = ({ tree, numbers }: { tree: Tree; numbers: Numbers }) => {
           </tr>
         </thead>
         <tbody>
-          {linesOf(tree).map(({ node: { path, name, strategy }, depth }) => {
+          {linesOf(tree).map(({ node, depth }) => {
+            const { path, name, strategy } = node;
             const actor = byPath.get(path);
-            if (actor?.at !== undefined)
-              return <RemoteRow key={path} {...{ actor, depth, name }} />;
+            // The children of other nodes are listed only in the tree.
+            if (node.kind === 'actor' && node.at !== undefined) {
+              const shown = actor ?? { ...node, suspended: false };
+              return <RemoteRow key={path} actor={shown} {...{ depth, name }} />;
+            }
             if (actor !== undefined) {
               return (
                 <Row
