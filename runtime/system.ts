@@ -74,7 +74,7 @@ export const startSystem = async (spec: SystemSpec, watch?: Watch): Promise<Syst
 class Running {
   readonly events = new Subject<RuntimeEvent>();
   private readonly spec: SystemSpec;
-  private readonly record = openRecord();
+  private readonly record = openRecord((path, text) => this.log('warn', text, path));
   private readonly pool = openPool();
   private readonly population: Population;
   private readonly letters: DeadLetterBook;

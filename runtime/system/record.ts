@@ -4,6 +4,8 @@ import type { DeadLetter, Notice } from '../events.ts';
 
 const NOTICES_MAX = 100;
 const LETTERS_MAX = 200;
+/** The number of facts of one actor. The first names stay, because a fact such as an address is reported only once. */
+const FACTS_MAX = 1024;
 /** Characters of a notice. All notices together must fit into one answer of the control socket, which has 16 MiB. */
 const TEXT_MAX = 65_536;
 
@@ -22,15 +24,25 @@ export type SystemRecord = {
   letters(): readonly DeadLetter[];
 };
 
-export const openRecord = (): SystemRecord => {
+export const openRecord = (warn: (path: string, text: string) => void): SystemRecord => {
   const facts: Record<string, Record<string, string>> = {};
+  const warned = new Set<string>();
   const notices: Notice[] = [];
   const newest: DeadLetter[] = [];
   return {
     fact: (path, name, value) => {
-      facts[path] = { ...facts[path], [name]: value };
+      const known = facts[path] ?? {};
+      if (Object.hasOwn(known, name) || Object.keys(known).length < FACTS_MAX) {
+        facts[path] = { ...known, [name]: value };
+      } else if (!warned.has(path)) {
+        warned.add(path);
+        warn(path, `it has ${FACTS_MAX} facts, so facts with new names are not kept`);
+      }
     },
-    forget: (path) => void delete facts[path],
+    forget: (path) => {
+      delete facts[path];
+      warned.delete(path);
+    },
     notice: (notice) => {
       notices.push({ ...notice, text: cut(notice.text, TEXT_MAX) });
       if (notices.length > NOTICES_MAX) notices.shift();

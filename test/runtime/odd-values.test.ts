@@ -127,6 +127,17 @@ test('a fact reaches the program unchanged if it can be written as JSON', async 
   expect(system.facts().facts).toEqual(given);
 });
 
+test('an actor has at most 1,024 facts, which can still change, and the log warns once', async () => {
+  await run(
+    'many',
+    `for (let n = 0; n < 1100; n++) fx.signal({ kind: 'fact', name: 'n' + n, value: 'old' });
+    fx.signal({ kind: 'fact', name: 'n0', value: 'new' });`,
+  );
+  await until(() => system.facts().many?.n0 === 'new');
+  expect(Object.keys(system.facts().many!)).toHaveLength(1024);
+  expect(linesOf('many')).toMatchObject([{ level: 'warn' }]);
+});
+
 test('a signal that is missing crashes only its actor', async () => {
   await run('no-signal', 'fx.signal();');
   expect((await crashOf('no-signal')).error).toMatch(/^fx.signal needs an event/);
