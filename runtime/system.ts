@@ -126,7 +126,7 @@ class Running {
       report: (event) => this.report(this.deciders.explain(event)),
       unread: (member, count) => this.letters.unread(member, count),
       left: (members) => this.children.left(members),
-      endDrain: (member) => this.drains.end(member),
+      drains: this.drains,
       stuck: (member) => this.stuck(member.place.thread),
       broken: (error) => this.log('error', `the supervision has failed: ${error.stack}`),
       direct: (group, failure) => this.deciders.ask(this.population.census.root, group, failure),

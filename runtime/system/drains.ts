@@ -11,6 +11,11 @@ export class Drains {
     return ended.promise;
   }
 
+  /** Whether the actor has been asked to drain. Its permanent stop always follows. */
+  has(member: Member): boolean {
+    return this.ends.has(member);
+  }
+
   /** Ends the wait for this actor. Returns false if it was not asked to drain. */
   end(member: Member): boolean {
     this.ends.get(member)?.resolve();

@@ -46,9 +46,15 @@ export class Stops {
     if (!(await stopActor(this.population, member, forGood))) this.stuck(member);
   }
 
-  /** Stops these actors in the given order, and permanently if they are among `gone`. */
-  all(members: readonly Member[], gone: ReadonlySet<Member>): Promise<void> {
-    return inTurns(this.population.census.root, members, (m) => this.one(m, gone.has(m)));
+  /** Stops these actors in the given order, and permanently if they are among `gone`. Any other is skipped if it `drains` by its turn. */
+  all(
+    members: readonly Member[],
+    gone: ReadonlySet<Member>,
+    drains: (m: Member) => boolean,
+  ): Promise<void> {
+    return inTurns(this.population.census.root, members, async (m) => {
+      if (gone.has(m) || !drains(m)) await this.one(m, gone.has(m));
+    });
   }
 
   private async inSlot({ group, limit }: Slot, task: () => Promise<void>): Promise<void> {

@@ -11,6 +11,7 @@ import type { RuntimeEvent } from '../events.ts';
 import type { SupervisorSpec } from '../spec.ts';
 import { failedStart } from './death.ts';
 import { parentOf } from './directory.ts';
+import type { Drains } from './drains.ts';
 import { FirstStart } from './first-start.ts';
 import { Grants } from './grants.ts';
 import { Judgement } from './judgement.ts';
@@ -39,8 +40,7 @@ export type SupervisionListener = {
   readonly report: (event: RuntimeEvent) => void;
   /** Messages that nobody will read any more. */
   readonly unread: (member: Member, count: number) => void;
-  /** Ends the wait for a dead actor's drain. Returns false if it was not being stopped. */
-  readonly endDrain: (member: Member) => boolean;
+  readonly drains: Drains;
   readonly stuck: (member: Member) => void;
   /** The supervision itself has failed. */
   readonly broken: (error: Error) => void;
@@ -164,7 +164,7 @@ export class Supervision {
     const cause = error && `: ${error}`;
     const isNew = (m: Member): boolean =>
       this.newcomers.fail(m, new Error(`${m.place.path} ended while it started${cause}`));
-    const isLeaving = (m: Member): boolean => this.on.endDrain(m) || this.stops.isRemoved(m);
+    const isLeaving = (m: Member): boolean => this.on.drains.end(m) || this.stops.isRemoved(m);
     const fresh = alive.filter((m) => !isNew(m) && !isRemote(m) && !isLeaving(m));
     // Each supervisor is notified of its own children.
     const families = [...Map.groupBy(fresh, (m) => parentOf(m.place.path)).values()];
@@ -316,15 +316,17 @@ export class Supervision {
   private async carryOut(plan: Plan, reason: Reason, dead: readonly Member[]): Promise<void> {
     // Children leave the tree at any time, also while the plan is carried out.
     const { byPath } = this;
+    // A child that drains is about to leave. Waiting for it would not do, because it may need the siblings that restart.
+    const drains = (m: Member): boolean => this.on.drains.has(m);
     const find = (paths: readonly string[]): Member[] =>
       paths
         .flatMap((p) => byPath.get(p) ?? [])
-        .filter((m) => !this.stops.isRemoved(m) && !isSpared(m));
+        .filter((m) => !this.stops.isRemoved(m) && !isSpared(m) && !drains(m));
     for (const path of plan.escalated) this.on.report({ kind: 'escalated', path });
     await this.stops.removed(plan.stop.flatMap((p) => byPath.get(p) ?? []));
     const stopped = find(plan.stop).filter((m) => m.state === 'running' || this.starts.busy.has(m));
     const gone = find(plan.gone);
-    await this.stops.all(stopped, new Set(gone));
+    await this.stops.all(stopped, new Set(gone), drains);
     for (const m of gone) {
       this.starts.wanted.delete(m);
       this.first.settle(m.place.path);

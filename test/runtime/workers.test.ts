@@ -25,6 +25,14 @@ const LONG_MS = 60_000;
 const PATIENT = { shutdown: [{ name: 'flows', deadlineMs: 10 * LONG_MS }] };
 const CHILD = { actor: 'gated', module: fixture('gated'), thread: '.h', shutdownMs: LONG_MS };
 const DRAINS = { module: fixture('gated-drain') };
+/** A draining actor in whose core these members are replaced. */
+const variant = (members: string) => {
+  const code = `import actor from '${DRAINS.module}';
+    const a = { ...actor.self, branch: '.g.a' };
+    export default { ...actor, sends: [a], core: { ...actor.core, ${members} } };`;
+  return { module: `data:text/javascript,${encodeURIComponent(code)}` };
+};
+const ENDLESS = variant("drain: (_, fx) => fx.io('save')");
 
 const group = (concurrency = 2, children: ChildSpec[] = [], name = 'g') => ({
   ...supervisor(name, children),
@@ -236,3 +244,33 @@ test.each(['least-loaded', 'round-robin'] as const)(
     expect(opened('g.b')).toBe(2);
   },
 );
+
+test.each(['permanent', 'temporary'])(
+  "a sibling's crash does not interrupt the drain of a %s child",
+  async (restart) => {
+    await begin([host(), { ...supervisor('g', [line('x')]), strategy: 'one_for_all' }]);
+    await start('a', { ...ENDLESS, restart });
+    const stopped = system.stop(to('g.a'));
+    await until(() => numbersOf(system, 'g.a')?.counters.saved === 1);
+    await system.tell(to('g.x'), { kind: 'fall' });
+    await until(() => opened('g.x') === 2);
+    expect([stateOf('g.a'), opened('g.a')]).toEqual(['running', 1]);
+    await system.tell(to('g.a'), { kind: 'end' });
+    await stopped;
+    expect(system.seen.filter((e) => e.kind === 'restarted')).toMatchObject([{ path: 'g.x' }]);
+  },
+);
+
+test('a restart that is under way passes over a child that has begun to drain', async () => {
+  await begin([host(), { ...supervisor('g', [line('x')]), strategy: 'one_for_all' }]);
+  await start('a', ENDLESS);
+  await start('b');
+  await hold('g.b', 'close', () => system.tell(to('g.x'), { kind: 'fall' }));
+  const stopped = system.stop(to('g.a'));
+  await until(() => numbersOf(system, 'g.a')?.counters.saved === 1);
+  order('g.b', 'close', GO);
+  await until(() => opened('g.b') === 2);
+  expect([stateOf('g.a'), opened('g.a')]).toEqual(['running', 1]);
+  await system.tell(to('g.a'), { kind: 'end' });
+  await stopped;
+});
