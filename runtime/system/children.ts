@@ -20,7 +20,7 @@ import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
 import { CLOSE_MS, dropFolders, type Member } from './member.ts';
 import { Misfits } from './misfits.ts';
 import type { Population } from './population.ts';
-import { budgetOf, drainOne } from './shutdown.ts';
+import { budgetOf, drainOne, mayHaveSlept } from './shutdown.ts';
 import { closedAfterCrash } from './stopping.ts';
 import type { Supervision } from './supervision.ts';
 import { groupAt } from './supervision-tree.ts';
@@ -244,7 +244,12 @@ export class Children {
     const byFirst = new Map(withActors.reverse().map((one) => [one.members[0]!, one]));
     await inTurns(root, [...byFirst.keys()], (first) => this.end(byFirst.get(first)!));
     for (const one of inner) await this.end(one); // Only empty groups are left.
-    await inTurns(root, members, (m) => this.drain(m));
+    const inTime = new Set<Member>();
+    await inTurns(root, members, async (m) => {
+      if (await this.drain(m)) inTime.add(m);
+    });
+    const sleepers = members.filter((m) => mayHaveSlept(m) && inTime.has(m));
+    await inTurns(root, sleepers, async (m) => void (await this.drain(m)));
     if (members.length > 0) await this.supervision.remove(members);
     // An io that is still closing may write into its folder.
     await Promise.all(members.map((m) => closedAfterCrash(this.population, m)));
@@ -262,11 +267,13 @@ export class Children {
     }
   }
 
-  private async drain(m: Member): Promise<void> {
-    if (await drainOne(this.population, m, Number.POSITIVE_INFINITY, this.on.drained)) return;
+  /** Resolves to false if the actor has crashed or run out of time. */
+  private async drain(m: Member): Promise<boolean> {
+    if (await drainOne(this.population, m, Number.POSITIVE_INFINITY, this.on.drained)) return true;
     // A crash has its own report, and a shutdown lists the actor as late.
     if (m.state === 'running' && budgetOf(m) > 0 && !this.supervision.halted)
       this.on.warn(`${m.place.path} did not finish its work within its shutdownMs, and is stopped`);
+    return false;
   }
 
   /** Nobody waits for the io of a `brutal_kill` actor, so on a thread that lives on it may still be closing and need its folder. */

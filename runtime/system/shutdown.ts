@@ -89,6 +89,10 @@ export type ShutdownReport = {
 export const budgetOf = (member: Member): number =>
   member.spec.shutdownMs === 'brutal_kill' ? 0 : member.spec.shutdownMs;
 
+/** Whether an actor whose turn to drain has ended in time may have slept through it. A later drain can wake it, so it gets a second turn. */
+export const mayHaveSlept = (member: Member): boolean =>
+  member.spec.passivateMs !== undefined && member.state === 'running';
+
 const hasCrashed = (member: Member): boolean => member.state === 'failed';
 
 /**
@@ -168,15 +172,13 @@ const settle = async (settleMs: number, on: ShutdownListener): Promise<number> =
   return performance.now() - beganMs;
 };
 
-const drainPhase = async (
+const drainAll = async (
   population: Population,
-  { name }: ShutdownPhase,
+  members: readonly Member[],
   untilMs: number,
   course: Course,
   on: ShutdownListener,
 ): Promise<void> => {
-  const members = membersIn(population, name);
-  if (members.length > 0) on.report({ kind: 'phase', phase: name });
   const { root } = population.census;
   await inTurns(root, members, async (member, isAwaited) => {
     const mayMs = (): number => shareOf(untilMs - performance.now(), isAwaited);
@@ -227,9 +229,15 @@ export const shutDown = async (
     const mayWait = phase.name !== 'sources' && membersIn(population, phase.name).length > 0;
     if (settleMs > 0 && mayWait) drainedMs += await settle(settleMs, on);
     drainedMs += phase.deadlineMs;
-    await drainPhase(population, phase, drainedMs, course, on);
+    const due = membersIn(population, phase.name);
+    if (due.length > 0) on.report({ kind: 'phase', phase: phase.name });
+    await drainAll(population, due, drainedMs, course, on);
   }
   if (settleMs > 0) drainedMs += await settle(settleMs, on);
+  const sleepers = phases
+    .flatMap(({ name }) => membersIn(population, name))
+    .filter((m) => mayHaveSlept(m) && !late.has(m.place.path));
+  if (performance.now() < drainedMs) await drainAll(population, sleepers, drainedMs, course, on);
   await sent;
   on.report({ kind: 'phase', phase: 'stop' });
   const untilMs = drainedMs + stopMs * (1 - RESERVE_PART);

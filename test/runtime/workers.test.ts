@@ -33,6 +33,8 @@ const variant = (members: string) => {
   return { module: `data:text/javascript,${encodeURIComponent(code)}` };
 };
 const ENDLESS = variant("drain: (_, fx) => fx.io('save')");
+const STAYS_AWAKE = variant('step: (_, message, fx) => fx.after(3_600_000, message)');
+const WAKES = variant("drain(_, fx) { fx.tell(a, { kind: 'end' }); fx.stop('normal'); }");
 
 const group = (concurrency = 2, children: ChildSpec[] = [], name = 'g') => ({
   ...supervisor(name, children),
@@ -273,4 +275,24 @@ test('a restart that is under way passes over a child that has begun to drain', 
   expect([stateOf('g.a'), opened('g.a')]).toEqual(['running', 1]);
   await system.tell(to('g.a'), { kind: 'end' });
   await stopped;
+});
+
+test.each([
+  ['the system', () => system.stop()],
+  ['its group', () => system.stop(to('g'))],
+])('an actor that wakes after its turn still drains when %s stops', async (_, stop) => {
+  await begin([host()], PATIENT);
+  const children = [
+    { name: 'a', ...CHILD, ...STAYS_AWAKE, passivateMs: 100 },
+    { name: 'b', ...CHILD, ...WAKES },
+  ];
+  expect(await system.start(gated, { name: 'g', children })).toMatchObject({ ok: true });
+  await until(() => numbersOf(system, 'g.a')?.gauges.passive === 1);
+  await hold('g.b', 'close', stop);
+  await until(() => opened('g.a') === 2);
+  await hold('g.a', 'close', () => order('g.b', 'close', GO));
+  const { saved } = numbersOf(system, 'g.a')!.counters;
+  order('g.a', 'close', GO);
+  await stop();
+  expect(saved).toBe(1);
 });
