@@ -83,6 +83,17 @@ const nearOnly = (value: unknown, known: readonly string[]): string => {
   return near.startsWith('; did') ? near : '';
 };
 
+const FORMATS: { readonly [format: string]: string } = {
+  cidrv4: 'a network such as 192.0.2.0/24',
+  ipv4: 'an IP address',
+};
+
+/** Names the formats that the members of a union have asked for. */
+const formatsIn = (issues: readonly Issue[]): string =>
+  issues
+    .flatMap((one) => (one.code === 'invalid_format' ? (FORMATS[one.format] ?? []) : []))
+    .join(' or ') || 'another value';
+
 const unionProblems = (issue: Issue & { code: 'invalid_union' }, context: Context): Problem[] => {
   const discriminator = (issue as { readonly discriminator?: string }).discriminator;
   if (discriminator !== undefined && issue.errors.length === 0) {
@@ -105,7 +116,7 @@ const unionProblems = (issue: Issue & { code: 'invalid_union' }, context: Contex
     // Descriptions begin with a capital letter, but are used in mid-sentence here.
     const wanted =
       about?.replace(/^[A-Z](?=[a-z ])/, (first) => first.toLowerCase()) ??
-      (known.length > 0 ? `one of ${known.join(', ')}` : 'another value');
+      (known.length > 0 ? `one of ${known.join(', ')}` : formatsIn(issue.errors.flat()));
     return [at(context, issue.path, `expected ${wanted}, got ${value}`)];
   }
   return best.issues.flatMap((one) =>

@@ -8,7 +8,7 @@ import type { Problem } from './problem.ts';
 import { actorLine, groupLine } from './schema.ts';
 import { SECTION_NAMES } from './sections.ts';
 import { assign, matching, type Setting } from './settings.ts';
-import { type Shape, shapeOf } from './shape.ts';
+import { keysAt, type Shape, shapeOf } from './shape.ts';
 import { type Line, linesOf } from './tree.ts';
 
 const LINE_KEYS: readonly string[] = [
@@ -124,6 +124,18 @@ const known = (line: Line): string[] => [
   ...(line.path === '' ? SECTION_NAMES : LINE_KEYS),
 ];
 
+/** The docs name an actor's setting as `enforcer.backend`, so `config` is easily left out. */
+const unknownSetting = (
+  name: string,
+  line: Line,
+  config: Shape | undefined,
+  { caseless }: Setting,
+): string => {
+  const own = config && matching(name, keysAt(config, []), caseless);
+  if (own !== undefined) return `unknown setting ${name}; did you mean ${line.path}.config.${own}?`;
+  return unknownKey(name, known(line)).replace('unknown key', `unknown setting ${name}`);
+};
+
 /** Applies settings to the expanded lines, in order, later ones winning. */
 export const applyToLines = (
   tree: Line,
@@ -135,16 +147,16 @@ export const applyToLines = (
     const { line, rest } = lineFor(tree, setting);
     const [first, ...inner] = rest;
     const key = first === undefined ? undefined : matching(first, LINE_KEYS, setting.caseless);
+    const actor = text(get(line.settings, 'actor'));
+    const shape = actor === undefined ? undefined : shapeOfActor(actor);
     if (first === undefined || key === undefined || line.path === '') {
       const message =
         first === undefined
           ? `names a whole line; name one of its settings, e.g. ${line.path}.config`
-          : unknownKey(first, known(line)).replace('unknown key', `unknown setting ${first}`);
+          : unknownSetting(first, line, shape, setting);
       problems.push(problemOf(setting, message));
       continue;
     }
-    const actor = text(get(line.settings, 'actor'));
-    const shape = actor === undefined ? undefined : shapeOfActor(actor);
     const result = assign(line.settings, lineShape(line, shape), [key, ...inner], setting);
     if (result.ok) line.settings = result.value;
     else problems.push(problemOf(setting, result.error));

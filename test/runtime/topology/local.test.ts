@@ -112,3 +112,16 @@ test('a bound of the view timeout may be moved past an initial timeout that nobo
   const set = ['v1.replica.config.timeoutMinMs=2000', 'v2.replica.config.timeoutMaxMs=800'];
   expect(await warningsWith(...set)).toEqual([]);
 });
+
+test.each([
+  ['CYBERMESH_ENFORCER__NEVERBLOCK', '[]', 'did you mean enforcer.config.neverBlock?'],
+  [
+    'CYBERMESH_ENFORCER__CONFIG__NEVERBLOCK',
+    '[db]',
+    'a network such as 192.0.2.0/24 or an IP address',
+  ],
+  ['CYBERMESH_ENFORCER__CONFIG__NEVERBLOCK', '["::1/1.5"]', 'expected a network'],
+])('%s=%s is refused with what to write instead', async (name, value, advice) => {
+  const result = await loadTopology('config/local.yaml', { cwd: ROOT, env: { [name]: value } });
+  expect(result).toMatchObject({ error: [{ message: expect.stringContaining(advice) }] });
+});
