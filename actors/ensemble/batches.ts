@@ -86,11 +86,15 @@ export const newestMsOf = ({ windows, aggregates }: Pending): number => {
 
 /**
  * The capture time that this kind of source has reached; undefined if the batch does not show it. Flows alone may all be late, and the
- * rows of a table may end long after the rows that follow them.
+ * rows of a table may end long after the rows that follow them. A batch without windows goes on from `beforeMs`, if that is given.
  */
-export const clockMsOf = (batch: Pending, source: string): number | undefined => {
-  if (batch.windows === 0 || (COUNTED_AT.get(source) ?? 'end') !== 'end') return undefined;
-  let clockMs = newestMsOf(batch);
+export const clockMsOf = (
+  batch: Pending,
+  source: string,
+  beforeMs?: number,
+): number | undefined => {
+  let clockMs = batch.windows === 0 ? beforeMs : newestMsOf(batch);
+  if (clockMs === undefined || (COUNTED_AT.get(source) ?? 'end') !== 'end') return undefined;
   for (let row = 0; row < batch.flows; row += 1) {
     clockMs = Math.max(clockMs, flowLastMs(batch.columns, row));
   }

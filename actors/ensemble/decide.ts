@@ -47,6 +47,8 @@ export type Deciding = {
   readonly loads: ServerLoads | undefined;
   /** The postponed incident updates of a recording. */
   readonly growth: Growth;
+  /** The capture time of an interface. It is kept, because flows that end in a silence come without windows. */
+  clockMs?: number | undefined;
   readonly crypto: Pick<Crypto, 'sha256'>;
 };
 
@@ -362,8 +364,10 @@ export const decide = (deciding: Deciding, batch: Pending): Telling[] => {
   }
   order.sort((a, b) => timesMs[a]! - timesMs[b]! || b - a);
   const tellings: Telling[] = [];
+  const { source } = deciding.config.capture;
+  if (source === 'live') deciding.clockMs = clockMsOf(batch, source, deciding.clockMs);
   // Most batches accuse nobody, and need no pass over their flows.
-  const clockMs = order.length === 0 ? undefined : clockMsOf(batch, deciding.config.capture.source);
+  const clockMs = order.length === 0 ? undefined : (deciding.clockMs ?? clockMsOf(batch, source));
   for (const row of order)
     decideSubject(deciding, batch, row, accusations[row]!, clockMs, tellings);
   readReasons(deciding.recall);

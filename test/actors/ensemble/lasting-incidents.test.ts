@@ -47,26 +47,42 @@ test('an attack is still reported again after the clock was set back to a time a
   expect(told).toEqual(expect.arrayContaining([0, 620, 1_240]));
 });
 
-test.each([
-  ['live:eth0', 2],
-  ['flows:-', 1],
-])('after a step back in the times of %s, flows alone have made %i incidents', (capture, begun) => {
+/** Counts the incidents after these batches. Each has its time, and at most one accused flow and one harmless window. */
+const begunAfter = (
+  capture: string,
+  batches: readonly (readonly [atS: number, flows: number, windows: number])[],
+): number => {
   const h = host();
   const aggregates = windowOf(A);
-  for (const [k, atS] of [DAY_S, DAY_S + 300, DAY_S].entries()) {
+  for (const [k, [atS, flows, windows]] of batches.entries()) {
     const columns = new Uint8Array(FLOW.size);
-    FLOW.set.firstUs(recordsOf(columns), 0, atS * 1e6);
-    FLOW.set.lastUs(recordsOf(columns), 0, atS * 1e6);
-    WINDOW.set.lastMs(recordsOf(aggregates), 0, atS * 1e3);
-    const [head, scores] = [{ epoch: 1, seq: k + 1 }, newScores(2)];
-    const rows = { flows: 1, windows: 1, vectors: new Uint8Array(4 * FEATURE_COUNT), columns };
+    FLOW.set.firstUs(recordsOf(columns), 0, (DAY_S + atS) * 1e6);
+    FLOW.set.lastUs(recordsOf(columns), 0, (DAY_S + atS) * 1e6);
+    WINDOW.set.lastMs(recordsOf(aggregates), 0, (DAY_S + atS) * 1e3);
+    const [head, scores] = [{ epoch: 1, seq: k + 1 }, newScores(flows + windows)];
+    const rows = { flows, windows, vectors: new Uint8Array(4 * FEATURE_COUNT), columns };
     h.step({ kind: 'batch', ...head, ...rows, aggregates, capture, end: false });
-    setScore(scores, 0, 'malware_c2', 0.99);
+    if (flows > 0) setScore(scores, 0, 'malware_c2', 0.99);
     const said = { scores: bytesOf(scores), confidences: bytesOf(scores), reasons: utf8('[]') };
     h.step({ kind: 'verdict', engine: 'math', ...head, abstained: false, ...said });
     for (const engine of ['rules', 'ml'] as const) h.abstains(engine, head.seq);
   }
-  expect(h.state.deciding.incidents.begun).toBe(begun);
+  return h.state.deciding.incidents.begun;
+};
+
+test.each([
+  ['live:eth0', 2],
+  ['flows:-', 1],
+])('after a step back in the times of %s, flows alone have made %i incidents', (capture, begun) => {
+  const batches = [0, 300, 0].map((atS) => [atS, 1, 1] as const);
+  expect(begunAfter(capture, batches)).toBe(begun);
+});
+
+test('flows that end in a silence follow the clock of the windows before them', () => {
+  const window = [0, 0, 1] as const;
+  const flow = (atS: number) => [atS, 1, 0] as const;
+  expect(begunAfter('live:eth0', [window, flow(300), window, flow(0)])).toBe(2);
+  expect(begunAfter('live:eth0', [window, flow(300), flow(0)])).toBe(1);
 });
 
 test('the rows of a table that are out of order stay one incident', () => {
