@@ -133,7 +133,7 @@ class Running {
       end: (outcome) => void this.stop(outcome),
     });
     this.children = new Children(spec, this.population, this.supervision, {
-      drained: (m) => this.drains.wait(m),
+      drains: this.drains,
       load: (line) => this.deciders.load(line),
       removed: (members) => {
         this.letters.keep(members);

@@ -17,6 +17,7 @@ import { type ChildSpec, SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
 import { Refusal } from './census.ts';
 import { inTurns } from './concurrency.ts';
 import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
+import type { Drains } from './drains.ts';
 import { CLOSE_MS, dropFolders, type Member } from './member.ts';
 import { Misfits } from './misfits.ts';
 import type { Population } from './population.ts';
@@ -28,8 +29,7 @@ import type { StartedAt, StartedLine, Wanted } from './thread.ts';
 import { Vacancies } from './vacancies.ts';
 
 type Surroundings = {
-  /** Resolves when an actor that drains has ended. */
-  readonly drained: (member: Member) => Promise<void>;
+  readonly drains: Drains;
   /** Loads the deciders of the supervisors in this child. */
   readonly load: (line: ChildSpec) => Promise<void>;
   /** Called with actors that have ended and have been removed from the tree. */
@@ -269,7 +269,11 @@ export class Children {
 
   /** Resolves to false if the actor has crashed or run out of time. */
   private async drain(m: Member): Promise<boolean> {
-    if (await drainOne(this.population, m, Number.POSITIVE_INFINITY, this.on.drained)) return true;
+    const { drains } = this.on;
+    if (await drainOne(this.population, m, Number.POSITIVE_INFINITY, () => drains.wait(m))) {
+      if (m.state === 'running') drains.decline(m);
+      return true;
+    }
     // A crash has its own report, and a shutdown lists the actor as late.
     if (m.state === 'running' && budgetOf(m) > 0 && !this.supervision.halted)
       this.on.warn(`${m.place.path} did not finish its work within its shutdownMs, and is stopped`);

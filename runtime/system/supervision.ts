@@ -164,7 +164,8 @@ export class Supervision {
     const cause = error && `: ${error}`;
     const isNew = (m: Member): boolean =>
       this.newcomers.fail(m, new Error(`${m.place.path} ended while it started${cause}`));
-    const isLeaving = (m: Member): boolean => this.on.drains.end(m) || this.stops.isRemoved(m);
+    const endsDrain = (m: Member): boolean => this.on.drains.has(m) && this.on.drains.end(m);
+    const isLeaving = (m: Member): boolean => endsDrain(m) || this.stops.isRemoved(m);
     const fresh = alive.filter((m) => !isNew(m) && !isRemote(m) && !isLeaving(m));
     // Each supervisor is notified of its own children.
     const families = [...Map.groupBy(fresh, (m) => parentOf(m.place.path)).values()];

@@ -296,3 +296,18 @@ test.each([
   await stop();
   expect(saved).toBe(1);
 });
+
+test('an actor without a drain is still restarted while the rest of its group drains', async () => {
+  await begin([host()]);
+  const children = [
+    { name: 'a', actor: CHILD.actor, module: CHILD.module },
+    { name: 'b', ...CHILD, ...ENDLESS },
+  ];
+  expect(await system.start(gated, { name: 'g', children })).toMatchObject({ ok: true });
+  const stopped = system.stop(to('g'));
+  await until(() => numbersOf(system, 'g.b')?.counters.saved === 1);
+  await system.kill('g.a');
+  await until(() => opened('g.a') === 2);
+  await system.tell(to('g.b'), { kind: 'end' });
+  await stopped;
+});
