@@ -16,9 +16,12 @@ beforeAll(async () => {
 });
 afterAll(() => system.end());
 
-const logged = (words: RegExp) =>
+const logged = (words: RegExp, from = 0) =>
   until(() =>
-    system.seen.flatMap((e) => (e.kind === 'log' ? e.text : [])).find((text) => words.test(text)),
+    system.seen
+      .slice(from)
+      .flatMap((e) => (e.kind === 'log' ? e.text : []))
+      .find((text) => words.test(text)),
   );
 
 test.each(['transact', 'enter'] as const)(
@@ -26,8 +29,7 @@ test.each(['transact', 'enter'] as const)(
   async (kind) => {
     const before = system.seen.length;
     await system.tell(idioms, { kind });
-    const line = await until(() => system.seen.slice(before).find((event) => event.kind === 'log'));
-    expect(line.text).toBe('transaction: undefined');
+    expect(await logged(/^transaction/, before)).toBe('transaction: undefined');
   },
 );
 
