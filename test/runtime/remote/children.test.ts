@@ -167,7 +167,8 @@ test('a child’s end is reported after its last tells, even if they wait for ro
     },
     slow,
   );
-  await away.stop(to('fay'));
+  // A stop from outside could overtake the child's own, and change the reason.
+  await until(() => !treeText(away.tree()).includes('fay'));
   for (let k = 0; k < 50; k++) await pathOf(home, to('away'));
   expect(await seen(home, here, 0)).toEqual([]);
   await home.inside.resume('slow');
