@@ -122,7 +122,7 @@ const readOn = (state: State, fx: Fx): void => {
   fx.under('', () => fx.io('next', { epoch: state.epoch }));
 };
 
-const NO_PACKETS: SourceBatch = { shape: 'packets', count: 0, packets: new Uint8Array(0) };
+export const NO_PACKETS = { shape: 'packets', count: 0, packets: new Uint8Array(0) } as const;
 
 const handOut = (state: State, batch: SourceBatch, flush: boolean, end: boolean, fx: Fx): void => {
   state.seq += 1;

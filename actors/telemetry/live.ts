@@ -5,6 +5,7 @@ import { counting, watchingFlaws } from './capture/file-reading.ts';
 import { newFrame } from './capture/framing.ts';
 import { type CaptureReader, captureReader } from './capture/reader.ts';
 import type { LiveConfig, TelemetryConfig } from './config.ts';
+import { NO_PACKETS } from './core.ts';
 import type { Reading, Reporter, Step } from './step.ts';
 
 /** The pause while no packets arrive. It is short compared with a batch, and long compared with the cost of waking up. */
@@ -15,15 +16,13 @@ const SILENCE_MS = 3000;
 /** The kernel stamps a frame a moment before it reaches the socket. */
 const UNDER_WAY_MS = 1000;
 
-const NOTHING = { shape: 'packets', count: 0, packets: new Uint8Array(0) } as const;
-
 const packets = (batch: { readonly count: number; readonly bytes: Uint8Array }): Step => ({
   batch: { shape: 'packets', count: batch.count, packets: batch.bytes },
   fileEnd: false,
 });
 
 const silence = (drainedMs: number): Step => ({
-  batch: { ...NOTHING, silentUntilUs: (drainedMs - UNDER_WAY_MS) * 1000 },
+  batch: { ...NO_PACKETS, silentUntilUs: (drainedMs - UNDER_WAY_MS) * 1000 },
   fileEnd: false,
 });
 
@@ -106,7 +105,7 @@ export const liveReading = (
       drainedMs = step === 'empty' && nowMs >= silentMs ? Date.now() : undefined;
       await (step === 'more' ? turn() : sleep(POLL_MS));
     }
-    return { batch: NOTHING, fileEnd: false };
+    return { batch: NO_PACKETS, fileEnd: false };
   };
   return {
     next,

@@ -4,7 +4,7 @@ import { isShortage } from '#native/shortage.ts';
 import { captureSteps } from './capture/file-reading.ts';
 import type { Memory } from './capture/reader.ts';
 import type { SyntheticConfig, TelemetryConfig } from './config.ts';
-import type { SourceBatch } from './core.ts';
+import { NO_PACKETS } from './core.ts';
 import { type OpenFile, openBytes, type SourceFile, waitingFor } from './files.ts';
 import { tableSteps } from './flows/file-reading.ts';
 import type { LabelTable } from './flows/rows.ts';
@@ -12,8 +12,6 @@ import type { FileSource } from './inspect.ts';
 import { withDelay } from './pipe-delay.ts';
 import type { Reading, Reporter } from './step.ts';
 import { generator } from './synthetic/generator.ts';
-
-const EMPTY: SourceBatch = { shape: 'packets', count: 0, packets: new Uint8Array(0) };
 
 const REOPEN_MS = 100;
 
@@ -73,8 +71,8 @@ export const fileReading = (
   return {
     next: async () => {
       const { done, value } = await steps.next();
-      if (isClosed) return { batch: EMPTY, fileEnd: false };
-      return done === true ? { batch: EMPTY, fileEnd: true } : value;
+      if (isClosed) return { batch: NO_PACKETS, fileEnd: false };
+      return done === true ? { batch: NO_PACKETS, fileEnd: true } : value;
     },
     close: () => {
       isClosed = true;

@@ -1,6 +1,6 @@
 /** Reads one capture file in steps, and reports everything in it that is skipped. */
 import { type Account, leftOutIn, reasonsOf } from '../account.ts';
-import type { SourceBatch } from '../core.ts';
+import { NO_PACKETS, type SourceBatch } from '../core.ts';
 import type { OpenFile, SourceFile } from '../files.ts';
 import { FOREIGN_BYTES } from '../foreign.ts';
 import { faultOf } from '../inspect.ts';
@@ -15,8 +15,6 @@ import {
   type Memory,
   newMemory,
 } from './reader.ts';
-
-const EMPTY: SourceBatch = { shape: 'packets', count: 0, packets: new Uint8Array(0) };
 
 const batchOf = ({ count, bytes }: Batch): SourceBatch => ({
   ...{ shape: 'packets', count, packets: bytes },
@@ -180,6 +178,6 @@ export async function* captureSteps(
   const account = { ...accountOf(reader.counts), fault: fault && `${file.path} ${fault}` };
   count();
   sayCounts(file, reader.counts, account, report);
-  const last = batch === undefined ? EMPTY : batchOf(batch);
+  const last = batch === undefined ? NO_PACKETS : batchOf(batch);
   yield { batch: last, fileEnd: true, account, lastUs: reader.lastUs(), memory };
 }

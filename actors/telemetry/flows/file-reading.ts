@@ -1,7 +1,7 @@
 /** Reads one flow table in steps, and reports everything in it that is skipped. */
 import { bytesOf } from '#proto/flow-batch.ts';
 import { type Account, countReason, leftOutIn, mostOf, type Reasons } from '../account.ts';
-import type { SourceBatch } from '../core.ts';
+import { NO_PACKETS, type SourceBatch } from '../core.ts';
 import type { OpenFile, SourceFile } from '../files.ts';
 import { FOREIGN_BYTES } from '../foreign.ts';
 import { mistakenFor } from '../inspect.ts';
@@ -14,8 +14,6 @@ import { flagLackIn, seeFlags } from './flagless.ts';
 import { type FlowReader, flowReader } from './reader.ts';
 import type { LabelTable, RowBatch } from './rows.ts';
 import type { DateOrder } from './times.ts';
-
-const EMPTY: SourceBatch = { shape: 'packets', count: 0, packets: new Uint8Array(0) };
 
 const batchOf = (rows: RowBatch): SourceBatch => ({
   shape: 'rows',
@@ -103,5 +101,5 @@ export async function* tableSteps(
   for (const flaw of [disorderIn(disorder), flagLackIn(flags)])
     if (flaw !== undefined) report.log('warn', `${file.path}: ${flaw}`);
   sayEnd(file, reader, account, fault, report);
-  yield { batch: last === undefined ? EMPTY : batchOf(last), fileEnd: true, account };
+  yield { batch: last === undefined ? NO_PACKETS : batchOf(last), fileEnd: true, account };
 }
