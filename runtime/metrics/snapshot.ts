@@ -54,16 +54,23 @@ const of = (snapshot: Snapshot, actor: string): readonly MetricsReading[] =>
 const furthest = (values: readonly number[]): number => Math.max(0, ...values);
 
 /** Each of these actors sees its own part of the traffic, while every validator and agent sees the whole chain. */
-export const SHARING: ReadonlySet<string> = new Set(['features', 'ensemble', 'signer']);
+const SHARING: ReadonlySet<string> = new Set(['features', 'ensemble', 'signer']);
 
-/** How much has passed each stage since the start. */
-export const stagesOf = (snapshot: Snapshot): { readonly [S in Stage]: number } => {
-  const counts = STAGES.map(([stage, actor]) => [
-    stage,
-    (SHARING.has(actor) ? totalOf : counterOf)(snapshot, actor, `stage_${stage}`),
-  ]);
-  return Object.fromEntries(counts) as { readonly [S in Stage]: number };
+type StageCounts = { readonly [S in Stage]: number };
+
+/** How much has passed each stage since the start. `valuesOf` returns a counter of all actors of one kind. */
+export const stagesFrom = (
+  valuesOf: (actor: string, name: string) => readonly number[],
+): StageCounts => {
+  const counts = STAGES.map(([stage, actor]) => {
+    const values = valuesOf(actor, `stage_${stage}`);
+    return [stage, SHARING.has(actor) ? values.reduce((sum, n) => sum + n, 0) : furthest(values)];
+  });
+  return Object.fromEntries(counts) as StageCounts;
 };
+
+export const stagesOf = (snapshot: Snapshot): StageCounts =>
+  stagesFrom((actor, name) => of(snapshot, actor).map(({ counters }) => counters[name] ?? 0));
 
 export const gaugeOf = (snapshot: Snapshot, actor: string, name: string): number =>
   furthest(of(snapshot, actor).map((metrics) => metrics.gauges[name] ?? 0));

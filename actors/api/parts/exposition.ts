@@ -1,6 +1,6 @@
 /** Derives the overview's figures from the actors' metrics. No actor is queried, so a busy one causes no delay. */
 import type { Figure } from '#runtime/actor.ts';
-import { SHARING, STAGES } from '#runtime/metrics/snapshot.ts';
+import { STAGES, stagesFrom } from '#runtime/metrics/snapshot.ts';
 import type { ProjectionView, Stages } from '../views.ts';
 
 const STAGE = 'stage_';
@@ -17,16 +17,10 @@ export const SHOWN: readonly string[] = [
 export const restartsIn = (figures: readonly Figure[]): number =>
   figures.reduce((sum, { name, value }) => sum + (name === 'restarts' ? value : 0), 0);
 
-/** Adds up the counts of sensors. Takes the highest count among the validators, because they all count the same transactions. */
-export const stagesIn = (figures: readonly Figure[]): Stages => {
-  const countOf = (of: string, stage: string): number =>
-    figures
-      .filter(({ actor, name }) => actor === of && name === STAGE + stage)
-      .reduce((all, { value }) => (SHARING.has(of) ? all + value : Math.max(all, value)), 0);
-  return Object.fromEntries(
-    STAGES.map(([stage, actor]) => [stage, countOf(actor, stage)]),
-  ) as Stages;
-};
+export const stagesIn = (figures: readonly Figure[]): Stages =>
+  stagesFrom((actor, name) =>
+    figures.filter((one) => one.actor === actor && one.name === name).map(({ value }) => value),
+  );
 
 /** null before the projector has opened its database, or where there is none. */
 export const projectionIn = (figures: readonly Figure[]): ProjectionView | null => {
