@@ -45,30 +45,30 @@ export const anomalyPayloadSchema = z.object({
   severity: z.int().min(1).max(10).describe('equals severity of the envelope'),
   confidence: fraction.describe('equals confidence of the envelope within 1e-6'),
   model_version: name.describe('equals model_version of the envelope'),
-  src_ip: address.describe("'' where there are many"),
-  dst_ip: address.describe("'' where there are many"),
+  src_ip: address.describe('the source address; empty if there are many'),
+  dst_ip: address.describe('the destination address; empty if there are many'),
   dst_ports: z.array(z.int().min(0).max(65_535)).max(DST_PORTS_MAX),
-  protocol: z.string().max(16).describe("tcp, udp, icmp or ''"),
+  protocol: z.string().max(16).describe('`tcp`, `udp`, `icmp` or empty'),
   spoofable: z
     .boolean()
     .describe('the source may be innocent: its address forged or shared, or only one engine sure'),
-  first_seen_ms: timeMs.describe('capture time'),
-  last_seen_ms: timeMs.describe('capture time'),
+  first_seen_ms: timeMs.describe('capture time in Unix milliseconds'),
+  last_seen_ms: timeMs.describe('capture time in Unix milliseconds'),
   flows: count,
   packets: count,
   bytes: count,
   engines: z.array(engineSchema).max(ENGINES_MAX).describe('those that did not abstain'),
   thresholds: z.record(z.string(), z.number()).describe('what the confidence had to pass'),
-  previous: z.string().max(128).describe("id of the anomaly that this one grows from, or ''"),
+  previous: z.string().max(128).describe('id of the anomaly that this one grows from, or empty'),
   capture: z.object({
     source: name.describe('kind of the telemetry source'),
-    path: z.string().max(256).describe("base name of the file, or ''"),
-    sha256: z.string().max(64).optional().describe('of the file, hex'),
+    path: z.string().max(256).describe('base name of the file, or empty'),
+    sha256: z.string().max(64).optional().describe('SHA-256 of the file, hex'),
   }),
   evidence_hash: z
     .string()
     .regex(/^(?:[0-9a-f]{64})?$/)
-    .describe("SHA-256 of the evidence blob, hex, or ''"),
+    .describe('SHA-256 of the evidence blob, hex, or empty'),
 });
 
 export type AnomalyPayload = z.output<typeof anomalyPayloadSchema>;

@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { parse } from 'yaml';
+import { anomalyPayloadSchema } from '#proto/anomaly-payload.ts';
 import { defaultParameters, genesisSchema } from '#proto/genesis.ts';
 import { policyRuleSchema } from '#proto/policy-rule.ts';
 import { WIRE_LIMITS } from '#proto/wire/topics.ts';
@@ -82,9 +83,9 @@ const genesis = async (): Promise<string> => {
   return table(SETTINGS_HEAD, settingsRows({ properties: Object.fromEntries(described) }));
 };
 
-/** The rule of a policy, field by field. */
-const rule = async (): Promise<string> => {
-  const rows = settingsRows(shapeOf(policyRuleSchema)).map(([name, standard, allowed, meaning]) => [
+/** The JSON content of a message, field by field. */
+const fields = async (shape: Shape): Promise<string> => {
+  const rows = settingsRows(shape).map(([name, standard, allowed, meaning]) => [
     name!,
     standard === 'not set' ? 'no' : standard!,
     allowed!,
@@ -119,7 +120,8 @@ const MAKERS: { readonly [what: string]: (name: string) => Promise<string> } = {
   settings,
   rules,
   genesis,
-  rule,
+  rule: () => fields(shapeOf(policyRuleSchema)),
+  payload: () => fields(shapeOf(anomalyPayloadSchema)),
   limits,
 };
 
