@@ -43,12 +43,15 @@ export const addWindow = ({ totals }: Counted, window: Subject): void => {
   if (totals.push(total) > TOTALS_MAX) totals.shift();
 };
 
+/** A flow record may claim any number of bytes, and validators derive no policy from a report whose count is not a safe integer. */
+const reportable = (bytes: number): number => Math.min(Math.floor(bytes), Number.MAX_SAFE_INTEGER);
+
 /** Each count is the larger of the totals from flows and from windows. */
 export const countsOf = ({ totals, ofFlows }: Counted): Counts => {
   const ofWindows = totals.at(-1) ?? NOTHING;
   return {
     flows: Math.max(ofFlows.flows, ofWindows.flows),
     packets: Math.max(ofFlows.packets, ofWindows.packets),
-    bytes: Math.max(ofFlows.bytes, ofWindows.bytes),
+    bytes: reportable(Math.max(ofFlows.bytes, ofWindows.bytes)),
   };
 };

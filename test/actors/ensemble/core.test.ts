@@ -360,3 +360,15 @@ test('it asks for the thresholds as soon as somebody learns them, and every minu
   expect(asked({ kind: 'teachers', listing: [feedback] })).toHaveLength(1);
   expect(asked({ kind: 'learn' })).toHaveLength(1);
 });
+
+test.each([
+  [2 ** 63, Number.MAX_SAFE_INTEGER],
+  [4_000.5, 4_000],
+])('a count of %d bytes is reported as one that validators accept', (counted, bytes) => {
+  const [h, window] = [host(), windowOf(A)];
+  WINDOW.set.bytes(recordsOf(window), 0, counted);
+  h.batch(1, window);
+  h.abstains('math', 1);
+  h.abstains('ml', 1);
+  expect(told(h.says('rules', 1, 0.95), 'signer').map(payloadOf)).toMatchObject([{ bytes }]);
+});
