@@ -78,8 +78,12 @@ export const modelVersionOf = (models: Models): string =>
 const everyName = (names: ReadonlyMap<string, number>): string[] =>
   names.has('') || names.size >= NAMES_MAX ? [] : [...names.keys()].sort();
 
-const portsOf = ({ ports }: Incident, limit: RateLimit | undefined): number[] => {
-  if (limit === undefined) return [...ports].sort((a, b) => a - b);
+const portsOf = (
+  { ports }: Incident,
+  { protocol }: Subject,
+  limit: RateLimit | undefined,
+): number[] => {
+  if (limit === undefined) return [...(ports.get(protocol) ?? [])].sort((a, b) => a - b);
   return limit.port === ALL_PORTS ? [] : [limit.port];
 };
 
@@ -140,7 +144,7 @@ export const tellingOf = (
     model_version: modelVersionOf(models),
     src_ip: shown(source),
     dst_ip: shown(target),
-    dst_ports: portsOf(incident, limit),
+    dst_ports: portsOf(incident, subject, limit),
     protocol: (limit ?? subject).protocol,
     spoofable: !isDroppable(incident, source),
     first_seen_ms: incident.firstMs,

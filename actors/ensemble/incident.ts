@@ -50,7 +50,8 @@ export type Incident = {
   readonly targets: Map<string, number>;
   /** Like `targets`, but including the targets of findings that concern only the source. */
   readonly peers: Map<string, number>;
-  readonly ports: Set<number>;
+  /** By protocol, because a policy applies all ports of a report to its one protocol. Agents refuse a port for ICMP. */
+  readonly ports: Map<string, Set<number>>;
   confidence: number;
   severity: number;
   /** The packet count at the last report; 0 before the first. */
@@ -131,7 +132,7 @@ export const newIncident = (number: number, { subject, vote }: Sighting): Incide
   sources: new Map(),
   targets: new Map(),
   peers: new Map(),
-  ports: new Set(),
+  ports: new Map(),
   confidence: 0,
   severity: 0,
   toldPackets: 0,
@@ -156,6 +157,12 @@ const addStanding = (incident: Incident, { subject, vote, ofOthers }: Sighting):
   }
 };
 
+const addPorts = (incident: Incident, { protocol, ports }: Subject): void => {
+  const known = incident.ports.get(protocol) ?? new Set();
+  incident.ports.set(protocol, known);
+  for (const port of ports) if (known.size < PORTS_MAX) known.add(port);
+};
+
 export const add = (incident: Incident, sighting: Sighting): void => {
   const { subject, vote, severity } = sighting;
   incident.firstMs = Math.min(incident.firstMs, subject.firstMs);
@@ -176,7 +183,7 @@ export const add = (incident: Incident, sighting: Sighting): void => {
   if (isPresumedGuessing(vote.threat, subject)) incident.isPresumed = true;
   addName(incident.targets, subject.target);
   addName(incident.peers, subject.peer ?? subject.target);
-  for (const port of subject.ports) if (incident.ports.size < PORTS_MAX) incident.ports.add(port);
+  addPorts(incident, subject);
   if (vote.confidence >= incident.confidence) {
     incident.confidence = vote.confidence;
     incident.threat = vote.threat;

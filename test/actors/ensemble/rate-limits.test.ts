@@ -10,10 +10,13 @@ import { defaultParameters } from '#proto/genesis.ts';
 import { sizeOf } from '#proto/lru.ts';
 import { visitors } from '#test/lab/busy-server.ts';
 import { sendWave, type Wave } from '#test/lab/campaigns.ts';
+import { ICMP, type LabPacket, UDP } from '#test/lab/packet.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { coverageOf, rulesFrom } from '../../../bench/detection/evaluation/coverage.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+type Header = Omit<LabPacket, 'timeUs' | 'from' | 'to'>;
 
 const wave = (vector: Wave['vector'], port?: number, more: Partial<Wave> = {}): Wave => ({
   ...{ vector, port, fromS: 0, lastsS: 5, perSecond: 300 },
@@ -81,6 +84,29 @@ test('a flood that outlasts its policy gets the next one within seconds', async 
   const { limits, gapS } = await flooded([wave('syn', 80, { lastsS: 640, perSecond: 20 })]);
   expect(limits).toEqual(['6/80', '6/80']);
   expect(gapS).toBeLessThan(10);
+});
+
+test('the limit on a tunnel does not inherit the port of earlier beacons to its server', async () => {
+  const scenario = scenarioNamed('callbacks');
+  const make = ({ packets, inside, outside, beganUs }: Scene): void => {
+    const [from, to] = [inside(20), outside()];
+    const exchange = (atS: number, asked: Header, answered: Header): void => {
+      const timeUs = beganUs + atS * 1e6;
+      packets.push({ ...asked, from, to, timeUs });
+      packets.push({ ...answered, from: to, to: from, timeUs: timeUs + 5_000 });
+    };
+    for (let k = 0; k < 80; k += 1) {
+      const beacon = { protocol: UDP, payload: 300, fromPort: 40_000 + k, toPort: 443 };
+      exchange(5_000 + 60 * k, beacon, { ...beacon, fromPort: 443, toPort: beacon.fromPort });
+    }
+    for (let k = 0; k < 200; k += 1) {
+      const ping = { protocol: ICMP, icmpType: 8, payload: 32 };
+      exchange(11_000 + k / 4, ping, { ...ping, icmpType: 0, payload: 100 + k });
+    }
+  };
+  const { told } = await judgeVariant({ ...scenario, make }, 'development', 1, false);
+  const limits = rulesFrom(told).map(({ protocol, ports }) => `${protocol}/${ports?.from ?? '*'}`);
+  expect([...new Set(limits)]).toEqual(['17/443', '1/*']);
 });
 
 describe('the reports that ask for a limit', () => {
