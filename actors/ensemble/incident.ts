@@ -60,6 +60,8 @@ export type Incident = {
   toldMs: number;
   /** `lastMs` of the newest report from which a policy may have come. */
   policyMs: number;
+  /** The same for reports that are confident enough for a policy under the default genesis. */
+  confidentMs: number;
   toldSeverity: number;
   /** The rate limit on its target that the newest report asks for. */
   limit: RateLimit | undefined;
@@ -138,6 +140,7 @@ export const newIncident = (number: number, { subject, vote }: Sighting): Incide
   toldPackets: 0,
   toldMs: 0,
   policyMs: 0,
+  confidentMs: Number.NEGATIVE_INFINITY,
   toldSeverity: 0,
   limit: undefined,
   toldDroppable: false,

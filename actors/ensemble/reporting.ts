@@ -2,6 +2,7 @@
  * When an incident is reported. The first report comes when it has enough sightings. Later ones cite that, and come when the attack
  * needs another policy, or has become much larger or more severe.
  */
+import { defaultParameters } from '#proto/genesis.ts';
 import { isDenial } from '#proto/threats.ts';
 import type { EnsembleConfig } from './config.ts';
 import { countsOf } from './counts.ts';
@@ -10,6 +11,8 @@ import { limitFor, type RateLimits } from './rate-limits.ts';
 
 /** One step only means ten times the volume, which is reported as growth. Two mean a change, such as a successful exploit. */
 const SEVERITY_RISE_MIN = 2;
+
+const POLICY_CONFIDENCE_MIN = defaultParameters.minConfidencePpm / 1e6;
 
 const isEstablished = (
   config: EnsembleConfig,
@@ -34,15 +37,19 @@ export const reports = (
   const { tellings, lastMs, severity } = incident;
   if (tellings === 0 && !isEstablished(config, incident, sighting)) return false;
   const isDroppable = hasDroppable(incident);
+  const isNewPolicy = tellings === 0 || (isDroppable && !incident.toldDroppable);
+  const isOver = (sinceMs: number): boolean => lastMs - sinceMs >= config.repeatS * 1000;
   // A report of growth does not prolong a policy, so it must not put off the report that replaces the policy.
-  const needsPolicy =
-    tellings === 0 ||
-    lastMs - incident.policyMs >= config.repeatS * 1000 ||
-    (isDroppable && !incident.toldDroppable);
+  const needsPolicy = isNewPolicy || isOver(incident.policyMs);
   if (needsPolicy) incident.policyMs = lastMs;
+  // Under a lowered threshold, that report may be too weak for a policy. The detector does not know the genesis, so it sends both.
+  if (isNewPolicy) incident.confidentMs = Number.NEGATIVE_INFINITY;
+  const needsConfident = vote.confidence >= POLICY_CONFIDENCE_MIN && isOver(incident.confidentMs);
+  if (needsConfident) incident.confidentMs = lastMs;
   const { packets } = countsOf(incident.counted);
   const isNews =
     needsPolicy ||
+    needsConfident ||
     packets >= incident.toldPackets * config.growthFactor ||
     severity >= incident.toldSeverity + SEVERITY_RISE_MIN;
   if (isNews) {

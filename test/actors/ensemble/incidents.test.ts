@@ -350,3 +350,14 @@ test('a flow belongs to a flood that goes on only if it began after the rules ha
   expect(goesOn('math', 2_500)).toBe(false);
   expect(goesOn('rules', 2_500, { source: '192.0.2.2' })).toBe(false);
 });
+
+test('a report that is too weak for a policy does not put off the one that leads to it', () => {
+  const incidents = newIncidents();
+  const reportedS = Array.from({ length: 70 }, (_, k) => 10 * k).filter((atS) => {
+    const confidence = atS < 30 ? 0.6 : 0.8;
+    const vote = { threat: 'port_scan', confidence, threshold: 0.5, publish: true } as const;
+    const seen = { subject: subject({ firstMs: 0, lastMs: atS * 1000 }), severity: 4 };
+    return sight(settings, incidents, { ...seen, vote: { ...vote, voices: [] } });
+  });
+  expect(reportedS).toEqual([0, 30, 620, 650]);
+});
