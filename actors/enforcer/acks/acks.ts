@@ -3,6 +3,7 @@ import { fromHex, utf8Lent } from '#proto/bytes.ts';
 import type { Crypto, KeyPair } from '#proto/crypto.ts';
 import { uuidOf } from '#proto/wire/ai-signature.ts';
 import { signControls, type UnsignedControl } from '#proto/wire/control.ts';
+import { WIRE_LIMITS } from '#proto/wire/topics.ts';
 import type { Outgoing } from '#runtime/bus/publisher.ts';
 import type { Entry } from '../policies/registry.ts';
 import type { Refusal } from '../proof/verification.ts';
@@ -38,8 +39,14 @@ type AckContent = {
 };
 
 const MS_PER_S = 1000;
-const TEXT_MAX = 256;
 const HASH_BYTES = 32;
+
+const encoder = new TextEncoder();
+const room = new Uint8Array(WIRE_LIMITS.stringBytes);
+
+/** Readers discard an acknowledgement if one of its texts has too many bytes or half a character. */
+const fitted = (text: string): string =>
+  text.slice(0, encoder.encodeInto(text, room).read).toWellFormed();
 
 const draftOf = (said: AckContent, signer: Signer, atMs: number): UnsignedAck => {
   const { pair, instance, crypto } = signer;
@@ -52,12 +59,12 @@ const draftOf = (said: AckContent, signer: Signer, atMs: number): UnsignedAck =>
     tenant: '',
     region: '',
     result: said.result,
-    reason: said.reason.slice(0, TEXT_MAX),
+    reason: fitted(said.reason),
     errorCode: said.errorCode,
     appliedAt: Math.floor(said.appliedAtMs / MS_PER_S),
     ackedAt: Math.floor(atMs / MS_PER_S),
     qcReference: said.anchorHash,
-    controllerInstance: instance,
+    controllerInstance: fitted(instance),
     fastPath: false,
     ruleHash: said.ruleHash === '' ? new Uint8Array(HASH_BYTES) : fromHex(said.ruleHash),
     producerId: pair.publicKey,

@@ -1,8 +1,11 @@
 /** Acknowledgements on their way to the bus, and what a stop waits for. */
 import { expect, test } from 'vitest';
+import { ackFailed, signAcks } from '#actors/enforcer/acks/acks.ts';
 import { ackPublisher, postAcks, published } from '#actors/enforcer/acks/posting.ts';
 import { config } from '#actors/enforcer/config.ts';
 import type { Commands, Self, State } from '#actors/enforcer/state.ts';
+import { crypto, keyPairFromSeed } from '#native/crypto.ts';
+import { decodeAck } from '#proto/wire/ack.ts';
 import { publishAgain } from '#runtime/bus/publisher.ts';
 import { recorder } from '#runtime/recorder.ts';
 
@@ -44,4 +47,14 @@ test('a stop waits for acknowledgements that are on their way, and not for a bus
   expect(effects('stop')).toEqual([]);
   hear(failure);
   expect(effects('stop')).toHaveLength(1);
+});
+
+test('readers accept an acknowledgement whose long reason and agent name are not ASCII', () => {
+  const { instance } = config.parse({ instance: '東'.repeat(128) });
+  const signer = { pair: keyPairFromSeed(new Uint8Array(32)), instance, crypto };
+  const refusal = { policyId: 'p', code: 'bad-rule', reason: `a${'😀'.repeat(200)}`, ruleHash: '' };
+  const [ack] = signAcks([ackFailed(refusal, signer, 0)], signer);
+  expect(decodeAck(ack!.bytes)).toMatchObject({
+    value: { reason: `a${'😀'.repeat(63)}`, controllerInstance: '東'.repeat(85) },
+  });
 });
