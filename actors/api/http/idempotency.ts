@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { markRepeat } from '../audit/calls.ts';
 import { IN_PROGRESS } from '../client.ts';
+import type { OrderOutcome } from '../views.ts';
 import { ProblemError } from './conventions.ts';
 import { READING } from './methods.ts';
 
@@ -16,12 +17,17 @@ export const KEPT_MAX = 1000;
 const KEPT_CHARACTERS_MAX = KEPT_MAX * (64 << 10);
 
 type Answer = { readonly status: number; readonly type: unknown; readonly text: string };
+type GoOn = (retry: FastifyRequest) => Promise<OrderOutcome>;
 type Kept = {
   readonly asked: string;
   readonly atMs: number;
   readonly requestId: string;
   answer?: Answer;
+  goOn?: GoOn;
 };
+
+/** The order that a failed request leaves behind. A retry with the same key finds it here under its own request. */
+export const unfinished = new WeakMap<FastifyRequest, GoOn>();
 
 const lengthOf = ({ answer }: Kept): number => answer?.text.length ?? 0;
 
@@ -63,7 +69,9 @@ export const rememberChanges = (
     dropOld();
     const asked = askedBy(request);
     const first = kept.get(id);
-    if (first === undefined) {
+    if (first === undefined || first.goOn !== undefined) {
+      if (first?.goOn !== undefined && first.asked === asked) unfinished.set(request, first.goOn);
+      kept.delete(id);
       kept.set(id, { asked, atMs: now(), requestId: request.id });
       own.set(request, id);
       return done();
@@ -83,7 +91,9 @@ export const rememberChanges = (
     // Transient failures are not stored, so that the request can be retried.
     const isFinal = reply.statusCode < 500 && reply.statusCode !== 429;
     if (!isFinal || typeof payload !== 'string') {
-      kept.delete(id);
+      const goOn = unfinished.get(request);
+      if (goOn === undefined) kept.delete(id);
+      else first.goOn = goOn;
       return;
     }
     const type = reply.getHeader('content-type');

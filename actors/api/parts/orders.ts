@@ -2,7 +2,7 @@
  * Orders of operators over HTTP: `decisions add`, `allow`, `delete` and `approve`. The commands themselves carry them out, so
  * the same checks and the same words apply; they get the topology of this node and its bus.
  */
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { utf8 } from '#proto/bytes.ts';
 import { type PolicyRule, parsePolicyRule, RATE_LIMIT_PACKETS } from '#proto/policy.ts';
 import type { IoPort } from '#runtime/actor.ts';
@@ -18,6 +18,7 @@ import type { ProblemCode } from '../http/problem.ts';
 import { serve } from '../http/serving.ts';
 import type { Request } from '../requests/request.ts';
 import type { OrderOutcome, PolicyDetail } from '../views.ts';
+import { type AwaitRetry, attempt } from './attempts.ts';
 import type { Control } from './inside.ts';
 import { nodeBus } from './node-bus.ts';
 
@@ -41,6 +42,8 @@ const NOT_FOUND = 404;
 /** The part of a request's time limit that is not spent waiting for validators and agents. */
 const RESERVE_MS = 2000;
 const WAIT_MS_MIN = 500;
+/** The part of the reserve in which the bus is still read. */
+const LAST_READ_MS = 500;
 
 /** The command's output for an order that was refused before it was published. */
 type Refused = { readonly ok: false; readonly error: string; readonly code?: string };
@@ -53,6 +56,22 @@ const problemOf = ({ error, code }: Refused, otherwise: ProblemCode): ProblemErr
   if (code === undefined) return new ProblemError(otherwise, error);
   const kind = code === 'no-such-policy' ? 'not-found' : 'conflict';
   return new ProblemError(kind, error, { reason: code });
+};
+
+type Decision = OrderOutcome['decisions'][number];
+
+/** Validators refuse the copy that a retry has published, which says nothing about the order itself. */
+const withoutCopy = (one: Decision): Decision => {
+  if (one.code !== 'replayed') return one;
+  const fate = one.fate === 'refused' ? 'unanswered' : one.fate;
+  return { ...one, fate, code: '', detail: '', refusedBy: 0 };
+};
+
+const outcomeOf = ({ said, notes }: Carried): OrderOutcome => {
+  const outcome = said as OrderOutcome;
+  const warnings = notes.map((note) => note.replace(/^(?:warning|note): /, ''));
+  const decisions = outcome.decisions.map(withoutCopy);
+  return { ...outcome, decisions, ...(warnings.length > 0 && { warnings }) };
 };
 
 /** Throws a conflict if the validators have refused every part of the order. */
@@ -105,17 +124,22 @@ const topologyOf = async (port: IoPort<Self>, { call }: Control): Promise<Topolo
   };
 };
 
-type Order = (words: readonly string[], otherwise: ProblemCode) => Promise<Carried['said']>;
+type Order = (
+  words: readonly string[],
+  otherwise: ProblemCode,
+  awaitRetry?: AwaitRetry,
+) => Promise<Carried>;
 
 const ordering =
-  (port: IoPort<Self>, control: Control, ask: Ask): Order =>
-  async (words, otherwise) => {
+  (port: IoPort<Self>, control: Control, ask: Ask, waitMs: number): Order =>
+  async (words, otherwise, awaitRetry = (why) => Promise.reject(new Error(why))) => {
     const { carryOut } = (await import(DECISIONS_MODULE)) as Decisions;
     const topology = await topologyOf(port, control);
-    const { code, said, notes } = await carryOut(words, topology, nodeBus(ask));
+    const bus = nodeBus(ask, awaitRetry, waitMs + LAST_READ_MS);
+    const { code, said, notes } = await carryOut(words, topology, bus);
     if (code === WRONG_WORDS) throw new ProblemError('bad-parameter', notes.join('; '));
     if (isRefused(said)) throw problemOf(said, otherwise);
-    return said;
+    return { code, said, notes };
   };
 
 /** In the form `--name=value`, a value that begins with a dash is not mistaken for an option. */
@@ -178,8 +202,11 @@ const byWhom = ({ name }: Identity, reason: string): string =>
   reason === '' ? `by ${name} through the API` : `by ${name} through the API: ${reason}`;
 
 type Site = {
-  /** Runs an order and returns its outcome. */
-  readonly outcome: (words: readonly string[]) => Promise<OrderOutcome>;
+  /** Runs an order and returns its outcome. A retry that goes on with an order does not ask for its words again. */
+  readonly outcome: (
+    request: FastifyRequest,
+    words: () => Promise<readonly string[]>,
+  ) => Promise<OrderOutcome>;
   /** A placeholder for the command's topology file argument. */
   readonly file: string;
   /** How long to wait for validators and agents. */
@@ -197,9 +224,9 @@ const addNewOrders = (app: FastifyInstance, site: Site): void => {
   serve(app, '/orders/block', {
     POST: {
       role: 'operator',
-      answer: ({ body }) => {
+      answer: ({ body, request }) => {
         const { targets, action, ports, protocols, direction, forS, reason, observe } = body;
-        return outcome([
+        return outcome(request, async () => [
           ...['add', ...networks(targets), ...timed(site, forS, reason)],
           ...[...option('action', action), ...option('ports', ports)],
           ...[...option('protocol', protocols?.join(',')), ...option('direction', direction)],
@@ -211,8 +238,12 @@ const addNewOrders = (app: FastifyInstance, site: Site): void => {
   serve(app, '/orders/allow', {
     POST: {
       role: 'operator',
-      answer: ({ body: { targets, forS, reason } }) =>
-        outcome(['allow', ...timed(site, forS, reason), ...operands(file, targets)]),
+      answer: ({ body: { targets, forS, reason }, request }) =>
+        outcome(request, async () => [
+          'allow',
+          ...timed(site, forS, reason),
+          ...operands(file, targets),
+        ]),
     },
   });
 };
@@ -228,20 +259,26 @@ const addPolicyOrders = (app: FastifyInstance, site: Site, ask: Ask): void => {
   serve(app, '/policies/:id/remove', {
     POST: {
       role: 'operator',
-      answer: ({ params: { id }, body: { reason } }) =>
-        outcome(['delete', ...option('reason', reason), ...wait, ...operands(file, [id])]),
+      answer: ({ params: { id }, body: { reason }, request }) =>
+        outcome(request, async () => [
+          'delete',
+          ...option('reason', reason),
+          ...wait,
+          ...operands(file, [id]),
+        ]),
     },
   });
   serve(app, '/policies/:id/extend', {
     POST: {
       role: 'operator',
-      answer: async ({ params: { id }, body: { forS, reason } }) => {
-        const policy = await policyOf(id);
-        const times = timed(site, forS, reason);
-        return policy.action === 'allow'
-          ? outcome(['allow', ...times, ...operands(file, sameAs(policy))])
-          : outcome(['add', ...sameAs(policy), ...times, ...operands(file, [])]);
-      },
+      answer: ({ params: { id }, body: { forS, reason }, request }) =>
+        outcome(request, async () => {
+          const policy = await policyOf(id);
+          const times = timed(site, forS, reason);
+          return policy.action === 'allow'
+            ? ['allow', ...times, ...operands(file, sameAs(policy))]
+            : ['add', ...sameAs(policy), ...times, ...operands(file, [])];
+        }),
     },
   });
 };
@@ -253,12 +290,16 @@ export const addOrders = (
   control: Control,
   ask: Ask,
 ): void => {
-  const order = ordering(port, control, ask);
+  const waitMs = Math.max(WAIT_MS_MIN, config.requestMs - RESERVE_MS);
+  const order = ordering(port, control, ask, waitMs);
   const file = port.node.name;
   const site: Site = {
-    outcome: async (words) => accepted((await order(words, 'unavailable')) as OrderOutcome),
+    outcome: (request, words) =>
+      attempt(request, waitMs + RESERVE_MS, async (awaitRetry) =>
+        accepted(outcomeOf(await order(await words(), 'unavailable', awaitRetry))),
+      ),
     file,
-    wait: option('wait', `${Math.max(WAIT_MS_MIN, config.requestMs - RESERVE_MS)}ms`),
+    wait: option('wait', `${waitMs}ms`),
   };
   addNewOrders(app, site);
   addPolicyOrders(app, site, ask);

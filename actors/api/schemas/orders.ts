@@ -43,6 +43,10 @@ export const orderOutcome = z
         silent: z.array(z.string()).describe('The agents that have not acknowledged it yet'),
       }),
     ),
+    warnings: z
+      .array(z.string())
+      .optional()
+      .describe('What the command `decisions` warns of for the same order'),
     stillInForce: others.describe('Other policies that still block the same addresses'),
     stillAllowed: others.describe(
       'Other allowances that still cover addresses of a removed allowance',
