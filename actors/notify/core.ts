@@ -21,6 +21,7 @@ import { resumeAt } from '#runtime/bus/resuming.ts';
 import { watchAgents } from './agents.ts';
 import { watchQuorum } from './committee.ts';
 import type { NotifyConfig } from './config.ts';
+import { beginAt, isHistory, noteAttempt } from './first-start.ts';
 import { hear } from './hear.ts';
 import { tellDue } from './matters.ts';
 import { forgetClosed, forgetRemoved, newLine, pump, sent } from './outbox.ts';
@@ -47,6 +48,7 @@ const IN_STEP_WAIT_MS = 5000;
 const askEnd = (state: State, topic: HeardTopic, fx: Fx): void => {
   const { topic: name, group } = state.reading.subs[topic];
   const question = { kind: 'ends', topic: name, group } as const;
+  noteAttempt(state, topic);
   fx.ask(bus, question, { kind: 'ends', topic }, ENDS_DEADLINE_MS);
 };
 
@@ -82,6 +84,7 @@ const opened = (
       readOn(state.reading, topic, fx);
     }
   }
+  save(state, fx);
   pump(state, fx);
   fx.after(SWEEP_MS, { kind: 'sweep' }, 'sweep');
   fx.signal({ kind: 'ready' });
@@ -96,14 +99,14 @@ const onEnds = (
   if (!result.ok || result.value.ends.length === 0) {
     return fx.after(ENDS_RETRY_MS, { kind: 'begin', topic }, `begin-${topic}`);
   }
-  const { ends } = result.value;
+  const positions = beginAt(state, topic, result.value.ends);
   const { reading } = state;
   const { topic: name, group } = reading.subs[topic];
-  reading.subs[topic].positions = ends;
+  reading.subs[topic].positions = positions;
   // Without this commit, the skipped records would show as consumer lag.
-  fx.tell(bus, { kind: 'commit', topic: name, group, positions: ends });
-  for (const [partition, end] of ends.entries()) {
-    reading.unsaved.push({ topic, partition, offset: end - 1 });
+  fx.tell(bus, { kind: 'commit', topic: name, group, positions });
+  for (const [partition, next] of positions.entries()) {
+    reading.unsaved.push({ topic, partition, offset: next - 1 });
   }
   saveSoon(reading, fx);
   readOn(reading, topic, fx);
@@ -127,7 +130,9 @@ const fetched = (
 ): void => {
   const { topic } = message;
   const { reading } = state;
-  const records = received(reading, message, fx, (record) => hear(state, topic, record, fx, atMs));
+  const records = received(reading, message, fx, (record) => {
+    if (!isHistory(state, topic, record)) hear(state, topic, record, fx, atMs);
+  });
   // A fetch that is full shows that more records wait.
   const last = records?.[reading.subs[topic].maxRecords - 1];
   if (last === undefined) state.behind.delete(topic);

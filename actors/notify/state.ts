@@ -104,6 +104,14 @@ export type Queued = {
 
 export type Times = Pick<State, 'committedMs' | 'validatorMs' | 'latestMs'>;
 
+/** The first start of a topic, for as long as its end offsets of that moment are not known. */
+export type FirstStart = {
+  /** By the machine's clock, in Unix ms. */
+  readonly firstMs: number;
+  /** End offsets that were learned later. Only records below them are judged by their time, so a wrong clock hides no others. */
+  readonly ends?: readonly number[];
+};
+
 /** The persistent state, by shelf and key. Every shelf is bounded. */
 export type Shelves = {
   detections: Detection;
@@ -114,7 +122,8 @@ export type Shelves = {
   queue: Queued;
   /** For each channel, the number of dropped messages that have not been reported yet. */
   dropped: number;
-  times: Times;
+  /** `Times` under the key `last`, and a `FirstStart` under that of its topic. */
+  times: Times | FirstStart;
 };
 export type Shelf = keyof Shelves;
 export type Kept = { readonly [S in Shelf]: Map<string, Shelves[S]> };

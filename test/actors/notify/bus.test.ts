@@ -24,6 +24,7 @@ writeFileSync(secretFile, 'secret');
 afterEach(closeReceivers);
 afterAll(() => folder.remove());
 
+const START_MS = 1_780_000_000_000;
 let appendedMs = 1;
 const busOf = (name = 'bus') =>
   openEmbedded({
@@ -61,7 +62,7 @@ const live = async (bus: Bus, url: string, dataDir = folder.path) => {
         run(argument);
       },
     },
-    1_780_000_000_000,
+    START_MS,
   );
   const answer = async ([message, resume]: readonly [Asked, Asked]): Promise<void> => {
     const [topic, group] = [String(message.topic), String(message.group)];
@@ -142,3 +143,28 @@ test.for([
   const sources = received.map(({ body }) => JSON.parse(body).facts.source);
   expect(sources).toEqual(['203.0.113.1', '203.0.113.2']);
 });
+
+test.for(['the node is killed', 'the bus is away'])(
+  'no incident is skipped if %s during the first start',
+  async (fault) => {
+    const { url, received } = await httpReceiver(status(200));
+    const [bus, dataDir] = [busOf(fault), freshFolder()];
+    appendedMs = START_MS - 1000;
+    await commit(bus, '203.0.113.1');
+    const away = vi.spyOn(bus, 'ends').mockResolvedValue({ ends: [], committed: [] });
+    let node = await live(bus, url, dataDir);
+    await node.pass(2);
+    appendedMs = START_MS + 1000;
+    await commit(bus, '203.0.113.2');
+    away.mockRestore();
+    if (fault === 'the node is killed') {
+      await node.close();
+      node = await live(bus, url, dataDir);
+    }
+    await node.pass(20);
+    await node.delivered();
+    await node.close();
+    await bus.close();
+    expect(received.map(({ body }) => JSON.parse(body).facts.source)).toEqual(['203.0.113.2']);
+  },
+);

@@ -203,6 +203,7 @@ test('what was on the bus before the first start is left there, also by the lag 
   const topicOf = ({ message }: Recorded) => (message as { topic: string }).topic;
   const [question, ...others] = asked.filter((one) => topicOf(one) === TOPICS.policyAcks);
   expect([question?.message, others]).toMatchObject([{ kind: 'ends' }, []]);
+  core.step(state, { kind: 'saved', records: [], seq: 0 }, fx, 1);
   const result = { ok: true, value: { ends: [7, 0], committed: [0, 0] } } as const;
   core.step(state, { kind: 'ends', topic: 'policyAcks', result }, fx, 2);
   const said = fx.take().map(({ message }) => message);
