@@ -9,7 +9,7 @@ import type { Io } from '#runtime/actor.ts';
 import type { AuditConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
 import { hold } from './held.ts';
-import { openInbox } from './letters.ts';
+import { openInbox, UNDELETED } from './letters.ts';
 import { openLogFile } from './log-file.ts';
 import { LISTED_MAX, newest } from './reading.ts';
 import { signedLine } from './signed-line.ts';
@@ -18,8 +18,6 @@ const DISPLACED =
   'another program has changed or removed the newest file of the audit log: the log continues in a new file, and audit verify says whether entries are missing';
 
 const UNREADABLE = 'the oldest file of the audit log cannot be read, so it is deleted later';
-
-const UNDELETED = 'a file that the audit log no longer needs cannot be deleted';
 
 const keyFile = (dataDir: string, key: string): string =>
   isAbsolute(key) ? key : join(dataDir, 'keys', key);
@@ -34,8 +32,9 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
     if (!port.deliver(message))
       throw new Error('the mailbox of audit has no room for its own result');
   };
-  const undeleted = (fault: unknown): void => port.log('warn', UNDELETED, { detail: `${fault}` });
-  const inbox = openInbox(port.dataDir, port.now, undeleted);
+  const warn = (text: string, fault: unknown): void =>
+    port.log('warn', text, { detail: `${fault}` });
+  const inbox = openInbox(port.dataDir, port.now, warn);
   let oldFault = '';
   // The entries are on disk, and old files can be deleted after a later write. A restart would only meet the same file again.
   const keepOld = (fault: unknown): undefined => {
@@ -80,7 +79,7 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
         const surplus = await log.surplus().catch(keepOld);
         deliver({ kind: 'written', surplus, head });
       },
-      forget: ({ upToSeq }) => log.forget(upToSeq).catch(undeleted),
+      forget: ({ upToSeq }) => log.forget(upToSeq).catch((fault) => warn(UNDELETED, fault)),
       find: async ({ filter, replyTo }) => {
         const limit = Math.min(filter.limit, LISTED_MAX);
         const found = await newest(port.dataDir, { ...filter, limit });

@@ -143,11 +143,16 @@ const fileFor = async (
   const file = join(folder, `${String(firstSeq).padStart(12, '0')}.jsonl`);
   if (end.isDisplaced === true) await makeFolderAsync(folder);
   const next = await open(file, 'a', PRIVATE);
-  const { size } = await next.stat(); // A restore may have brought a file of this name.
-  await flushFolder(folder);
-  await end.handle?.close();
+  try {
+    const { size } = await next.stat(); // A restore may have brought a file of this name.
+    await flushFolder(folder);
+    await end.handle?.close();
+    end.bytes = size;
+  } catch (fault) {
+    await next.close();
+    throw fault;
+  }
   end.handle = next;
-  end.bytes = size;
   end.isDisplaced = false;
   end.segments = [...end.segments.filter((one) => one.file !== file), { file, firstSeq }];
   return next;

@@ -40,15 +40,17 @@ const fittingIn = async (file: string, wanted: Wanted): Promise<readonly Sealed[
     );
 };
 
-/** Returns at most `limit` matching entries, newest first. */
+/** Returns at most `limit` matching entries, newest first. With `onUnread`, a file that cannot be read is skipped. */
 export const newest = async (
   folder: string,
   { limit, ...wanted }: Wanted & Pick<Filter, 'limit'>,
+  onUnread?: (fault: unknown) => void,
 ): Promise<readonly Sealed[]> => {
   const found: Sealed[] = [];
   for (const { file, firstSeq } of (await segmentsIn(folder)).toReversed()) {
     if (wanted.before > 0 && firstSeq >= wanted.before) continue;
-    for (const entry of (await fittingIn(file, wanted)).toReversed()) found.push(entry);
+    const entries = (await fittingIn(file, wanted).catch(onUnread)) ?? [];
+    for (const entry of entries.toReversed()) found.push(entry);
     if (found.length >= limit) break;
   }
   return found.slice(0, limit);

@@ -362,3 +362,32 @@ test('an old file that cannot be deleted leaves no gap in the log, and goes with
   await adapter.close?.();
   expect(await segmentsIn(folder)).toMatchObject([{ firstSeq: 49 }]);
 });
+
+test('an unreadable old file is warned of, and a recent command is not recorded twice', async () => {
+  const log = await openLog(folder, SMALL);
+  await writeEntries(log, 1, 20);
+  await log.append([entryOf(deed({ via: 'command', request: 'a' }), 21, 'n1')]);
+  await log.close();
+  post(made.path, folder, { ...begun(), id: 'a', outcome: 'done' });
+  const warn = vi.fn();
+  const { take } = openInbox(folder, Date.now, warn);
+  expect(await shortOfFiles('000000000001.jsonl', take, 'EIO')).toEqual([]);
+  expect(warn).toHaveBeenCalledOnce();
+});
+
+test('an inbox that cannot be listed is warned of once, and does not end the actor', async () => {
+  mkdirSync(folder);
+  writeFileSync(inboxOf(folder), 'a file in the place of the folder');
+  const warn = vi.fn();
+  const { take } = openInbox(folder, Date.now, warn);
+  expect([await take(), await take(), warn.mock.calls.length]).toEqual([[], [], 1]);
+});
+
+test('a new file is closed again if its folder cannot be flushed', async () => {
+  const log = await openLog(folder, SMALL);
+  await using handle = await open(folder);
+  using stat = vi.spyOn(Object.getPrototypeOf(handle), 'stat');
+  using _ = vi.spyOn(Object.getPrototypeOf(handle), 'sync').mockRejectedValue(new Error('EIO'));
+  await expect(writeEntries(log, 1, 1)).rejects.toThrow('EIO');
+  expect(stat.mock.contexts).toMatchObject([{ fd: -1 }]);
+});
