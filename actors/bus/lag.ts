@@ -16,7 +16,7 @@ const sum = (values: Iterable<number>): number => {
 export const lagGauges = (gauge: (name: string, value: number) => void) => {
   const groups = new Map<string, Map<string, number>>();
   const sums = new Map<string, number>();
-  const shown = new Set<string>();
+  const shown = new Map<string, string>();
   return (topic: string, group: string, records: number): void => {
     const topics = groups.get(group) ?? new Map<string, number>();
     groups.set(group, topics);
@@ -24,8 +24,11 @@ export const lagGauges = (gauge: (name: string, value: number) => void) => {
     topics.set(topic, records);
     const behind = sum(topics.values());
     sums.set(group, behind);
-    if (shown.size < GROUPS_MAX) shown.add(group);
-    if (shown.has(group)) gauge(`${LARGEST}_${word(group)}`.slice(0, NAME_MAX), behind);
+    const name = `${LARGEST}_${word(group)}`.slice(0, NAME_MAX);
+    if (shown.size < GROUPS_MAX) shown.set(group, name);
+    // Groups with similar names share a gauge, in which one that keeps up must not hide one that lags.
+    const sharing = [...shown].filter(([, other]) => other === name);
+    if (shown.has(group)) gauge(name, Math.max(...sharing.map(([one]) => sums.get(one)!)));
     gauge(LARGEST, Math.max(...sums.values()));
   };
 };

@@ -52,3 +52,16 @@ test('the first 64 groups keep their gauges when more appear, which count for th
   expect(gauges.has('lag_records_g65')).toBe(false);
   expect(gauges.get('lag_records')).toBe(9);
 });
+
+test.for([
+  ['site.a', 'site-a'],
+  [`${'x'.repeat(36)}1`, `${'x'.repeat(36)}2`],
+] as const)('a gauge that %s shares with %s shows the larger lag', ([slow, quick]) => {
+  const gauges = new Map<string, number>();
+  const lag = lagGauges((name, value) => void gauges.set(name, value));
+  lag('t', slow, 900);
+  lag('t', quick, 2);
+  expect([...gauges.values()]).toEqual([900, 900]);
+  lag('t', slow, 0);
+  expect([...gauges.values()]).toEqual([2, 2]);
+});
