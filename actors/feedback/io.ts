@@ -71,10 +71,33 @@ const policyWriter = (store: Store) => {
   };
 };
 
-const writer = (store: Store, marks: Bookmarks, anomalies: AnomalyWriter) => {
-  const height = store.statement<[number, string]>(
+/** The newest height on which the validators agree, or 0. */
+const AGREED_HEIGHT = `ifnull((SELECT height FROM heights WHERE iif(json_valid(body), body ->> 'policies', -1) >= 0
+                               ORDER BY height DESC LIMIT 1), 0)`;
+/** Trimming parses all heights above the agreed one, so it is done only once in this many writes. */
+const TRIM_WRITES = 256;
+
+/** A faulty validator can make up any number of heights above the agreed one. Only the lowest are loaded, so only those are kept. */
+const heightWriter = (store: Store) => {
+  const write = store.statement<[number, string]>(
     'INSERT INTO heights VALUES (?, ?) ON CONFLICT (height) DO UPDATE SET body = excluded.body',
   );
+  const trim = store.statement(
+    `DELETE FROM heights WHERE height >= (SELECT height FROM heights WHERE height > ${AGREED_HEIGHT}
+                                          ORDER BY height LIMIT 1 OFFSET ${HEIGHTS_MAX})`,
+  );
+  let writes = 0;
+  return (heights: Changes['heights']): void => {
+    for (const one of heights.values()) write.run(one.height, JSON.stringify(one));
+    writes += heights.size;
+    if (writes < TRIM_WRITES) return;
+    writes = 0;
+    trim.run();
+  };
+};
+
+const writer = (store: Store, marks: Bookmarks, anomalies: AnomalyWriter) => {
+  const heights = heightWriter(store);
   const policy = policyWriter(store);
   const ack = store.statement<[string, string, number, string]>(
     `INSERT INTO acks VALUES (?, ?, ?, ?) ON CONFLICT (policy, agent) DO UPDATE SET
@@ -94,7 +117,7 @@ const writer = (store: Store, marks: Bookmarks, anomalies: AnomalyWriter) => {
           records.filter((one) => one.topic === topic),
         );
       }
-      for (const h of changes.heights.values()) height.run(h.height, JSON.stringify(h));
+      heights(changes.heights);
       const acks = [...changes.policies.values()].flatMap(policy);
       for (const word of changes.acks.values()) {
         const { policy: id, key, agent, heardAtMs } = word;
@@ -129,9 +152,7 @@ const reader = (
   );
   // Heights above the newest agreed one may be made up, so they get at most half of the room.
   const heights = store.statement<[number], Body>(
-    `WITH agreed AS (SELECT height FROM heights WHERE iif(json_valid(body), body ->> 'policies', -1) >= 0
-                     ORDER BY height DESC LIMIT 1),
-          ahead AS (SELECT height FROM heights WHERE height >= ifnull((SELECT height FROM agreed), 0)
+    `WITH ahead AS (SELECT height FROM heights WHERE height >= ${AGREED_HEIGHT}
                     ORDER BY height LIMIT ${HEIGHTS_MAX / 2})
      SELECT body FROM heights WHERE height <= (SELECT max(height) FROM ahead) ORDER BY height DESC LIMIT ?`,
   );

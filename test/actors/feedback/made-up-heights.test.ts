@@ -1,4 +1,6 @@
 /** Faulty validators can sign reports on any number of heights. */
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from 'vitest';
 import { config } from '#actors/feedback/config.ts';
 import { io } from '#actors/feedback/io.ts';
@@ -11,6 +13,7 @@ import {
   unseenPolicies,
 } from '#actors/feedback/ledger.ts';
 import type { Self } from '#actors/feedback/state.ts';
+import { STORE_FILE } from '#actors/feedback/store.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
 
@@ -43,4 +46,17 @@ test('the real heights are loaded after a restart', async () => {
   await adapter.close?.();
   const opened = mailbox.find((one) => one.kind === 'opened');
   expect(opened?.heights.slice(0, 2)).toMatchObject([{ height: 1 }, { height: 2 }]);
+});
+
+test('made-up heights do not fill the store', async () => {
+  const port = portOf<Self>(freshFolder(), testGenesis(), []);
+  const adapter = await io(config.parse({}), port);
+  const ledger = floodedBy(['x']);
+  for (let k = 0; k < 1000; k += 1) commit(ledger, 1e9 + k, ['x']);
+  await adapter.commands.save({ changes: takeChanges(ledger), records: [] });
+  await adapter.close?.();
+  const store = new DatabaseSync(join(port.dataDir, STORE_FILE));
+  const kept = store.prepare('SELECT count(*) AS count, max(height) AS last FROM heights').get();
+  store.close();
+  expect(kept).toEqual({ count: 1 + HEIGHTS_MAX, last: 1 + HEIGHTS_MAX });
 });
