@@ -60,7 +60,8 @@ export const PACKET = layoutOf({
   clientHash: 'u32',
   /**
    * TCP sequence and acknowledgement numbers. For a DNS response over UDP, they hold the networks of its first two addresses
-   * (`networkAt`). For RTP and tunnels, the first holds the packet's sequence number (`streamNumberAt`). 0 = none.
+   * (`networkAt`); over TCP, `domainTail` and `nameHash` do. For RTP and tunnels, the first holds the packet's
+   * sequence number (`streamNumberAt`). 0 = none.
    */
   tcpSequence: 'u32',
   tcpAcknowledgement: 'u32',

@@ -18,6 +18,7 @@ import { S } from './state.ts';
 
 const { offset: P } = PACKET;
 
+const TCP = 6;
 const PLACES_MAX = 16_384;
 const CLIENTS_MAX = 8_192;
 /** A host that has looked up its own public address uses it within this time. */
@@ -108,6 +109,12 @@ const contextOf = (question: number, { searchedUs }: Client, timeUs: number): nu
   contextOfName(question) |
   (searchedUs > 0 && timeUs - searchedUs <= FOUND_WITHIN_US ? CONTEXT.searched : 0);
 
+/** The networks of the first two addresses in the DNS answer at `at`; 0 = none. */
+export const namedNetworksAt = (view: DataView, at: number): readonly number[] =>
+  view.getUint8(at + P.protocol) === TCP
+    ? [view.getUint32(at + P.domainTail, true), view.getUint32(at + P.nameHash, true)]
+    : [view.getUint32(at + P.tcpSequence, true), view.getUint32(at + P.tcpAcknowledgement, true)];
+
 /** Records the DNS message in the packet at `at`, if it is an answer. */
 export const hearName = (
   heard: Introductions,
@@ -129,8 +136,7 @@ export const hearName = (
     return;
   }
   const context = contextOf(question, client, timeUs);
-  for (const field of [P.tcpSequence, P.tcpAcknowledgement]) {
-    const network = view.getUint32(at + field, true);
+  for (const network of namedNetworksAt(view, at)) {
     // Large responses with keys or texts are fragmented on any network, and hide no address.
     if (network === CUT_OFF && (question & QUESTION.unusual) === 0) heard.cutUs = timeUs;
     note(heard, network, kind);
@@ -212,7 +218,6 @@ const isBrowsing = (clues: number, doubts: number): boolean =>
   (doubts & NO_BROWSER) === 0;
 
 const { get, set, offset: O, size: FLOW_BYTES } = FLOW;
-const TCP = 6;
 
 /** Adds what is known only when a flow ends: whether its initiator runs a browser, or has looked up its own address meanwhile. */
 export const hearEnd = ({ home, clients }: Introductions, view: DataView, row: number): void => {

@@ -2,7 +2,9 @@
  * The networks that a host has resolved by name. A browser contacts thirty hosts for one page, and behind a captive portal or a
  * strict firewall none of them answers. That is not a scan, because scanners use addresses instead of names.
  */
+import { PACKET } from '#proto/flow-batch.ts';
 import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
+import { namedNetworksAt } from '../meter/introductions.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';
 import { mix, pair } from './sketch.ts';
 import type { Turn } from './turn.ts';
@@ -17,10 +19,10 @@ const PORTS: ReadonlySet<number> = new Set([25, 80, 443, 5269, 8448]);
 /** Replaces the hash of a port to mean that a name has resolved to this network. */
 const BY_NAME = mix(2 ** 17 + 1);
 
-/** Remembers the networks in the current DNS answer. Its record holds them in the TCP sequence and acknowledgement fields. */
-export const noteNames = ({ services, segment }: Windows): void => {
-  const { sequence, acknowledgement, destinationHash, second } = segment;
-  for (const network of [sequence, acknowledgement]) {
+/** Remembers the networks in the current DNS answer. */
+export const noteNames = ({ services, segment }: Windows, view: DataView, row: number): void => {
+  const { destinationHash, second } = segment;
+  for (const network of namedNetworksAt(view, row * PACKET.size)) {
     if (network === 0 || network === CUT_OFF) continue;
     acquaint(services, pair(destinationHash, mix(network)), BY_NAME, second);
   }

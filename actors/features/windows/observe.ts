@@ -335,7 +335,6 @@ const converse = (
     if (turn.attempt && sender !== undefined && isQuestion(view, row))
       turn.isRoutine ||= followRecursion(windows, view, row, sender);
     if (isGroup(view, p.destinationAt)) noteSearch(windows);
-    if (isAnswer(view, row)) noteNames(windows);
     if (isNewlyLost(windows, view, row)) {
       const server = senderAsTarget(windows, view);
       if (server !== undefined) plus(server, C.lostNames);
@@ -347,6 +346,7 @@ const converse = (
       plus(receiver, C.reflectedBytes, p.ipBytes);
     }
   }
+  if (isAnswer(view, row)) noteNames(windows, view, row);
   if (p.isFragment) expectFragments(windows, view, turn);
   if (turn.completed) noteConnection(windows, view, true);
   else noteUnprovenCall(windows, view, turn);

@@ -15,7 +15,7 @@ import { continuesHeader, type Firsts, noteFirst } from './fragments.ts';
 import type { Frame } from './framing.ts';
 import { hashOfLetters, lettersAt, webTextAt } from './letters.ts';
 import { NONE } from './link.ts';
-import { putNamedAddresses } from './named-address.ts';
+import { putNamedAddresses, putTcpAddresses } from './named-address.ts';
 import { DNS_PORT, putQuestion } from './question.ts';
 import { keptEndOf, speechAt } from './speech.ts';
 import { insideOf, NO_TUNNEL, type Trust } from './tunnel.ts';
@@ -179,8 +179,10 @@ const tcp = (frame: Frame, end: number, out: DataView, base: number): void => {
     if (speech === SPEECH.webRequest) {
       out.setUint8(base + P.unfinished, unfinishedOf(text, upper.bytes));
     }
+    if (!isDns(out, base)) return;
     // Over TCP the length of the message comes first (RFC 1035, 4.2.2).
-    if (isDns(out, base)) putQuestion(view, payloadAt + 2, kept, out, base);
+    putQuestion(view, payloadAt + 2, kept, out, base);
+    putTcpAddresses(view, payloadAt + 2, kept, out, base);
   }
 };
 

@@ -7,10 +7,16 @@ import {
   isSharer,
   newIntroductions,
 } from '#actors/features/meter/introductions.ts';
+import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { PACKET, QUESTION, recordsOf } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
 import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
+import { threatsOf } from '#test/kit/traffic/staged.ts';
+import { SYN } from '#test/kit/traffic/traffic.ts';
+import { captureOf, TCP } from '#test/lab/packet.ts';
+import { newScene, type Scene } from '#test/lab/scene.ts';
+import { talk } from '#test/lab/talk.ts';
 
 const { address, offset, set } = PACKET;
 const RESOLVER = '10.0.0.1';
@@ -155,4 +161,58 @@ test('a response without addresses that is cut off, as a fragmented TXT is, excu
   const { answer, call } = listen();
   answer(1, CUT_OFF, QUESTION.unusual);
   expect(call(60, SITE)).toBe(DOUBT.unnamed);
+});
+
+const resolveOverTcp = (
+  scene: Scene,
+  atUs: number,
+  sites: readonly string[],
+  segmentBytes = 1_448,
+): void => {
+  const chars = String.fromCharCode;
+  const name = '\x01a\x07example\0\0\x01\0\x01';
+  const records = sites.map(
+    (site) => `\xc0\x0c\0\x01\0\x01\0\0\0\x05\0\x04${chars(...parseIp(site)!.slice(12))}`,
+  );
+  const query = `\0\x01\x01\0\0\x01\0\0\0\0\0\0${name}`;
+  const answer = `\0\x01\x81\x80\0\x01\0${chars(sites.length)}\0\0\0\0${name}${records.join('')}`;
+  const line = talk(scene, {
+    client: parseIp(ME)!,
+    server: parseIp(RESOLVER)!,
+    port: 53,
+    atUs,
+    tripUs: 500,
+    segmentBytes,
+  });
+  line.open();
+  line.say('client', 2 + query.length, chars(0, query.length) + query);
+  line.say('server', 2 + answer.length, chars(0, answer.length) + answer);
+  line.close('client');
+};
+
+test('an answer over TCP names its addresses too', () => {
+  const scene = newScene(1, { oneWay: false, v6: false });
+  resolveOverTcp(scene, scene.beganUs, [SITE, '192.0.2.1']);
+  // An answer in several segments must not excuse all addresses.
+  resolveOverTcp(scene, scene.beganUs + 1e6, [SITE], 36);
+  const [batch] = captureReader(0, scene.packets.length).push(captureOf(scene.packets));
+  const [heard, view] = [newIntroductions(), recordsOf(batch!.bytes)];
+  for (const row of scene.packets.keys())
+    hearName(heard, view, row * PACKET.size, PACKET.get.question(view, row), 1);
+  const call = (to: string): number =>
+    doubtsOfPlace(heard, packetOf(ME, to), offset.source, offset.destination, 2);
+  expect([SITE, '192.0.2.1', '198.51.100.7'].map(call)).toEqual([0, 0, DOUBT.unnamed]);
+});
+
+test('a host whose sites are blocked is no scanner if it has resolved them over TCP', async () => {
+  const blocked = (isNamed: boolean) => (scene: Scene) => {
+    for (let i = 0; i < 60; i += 1) {
+      const [site, atUs] = [`198.51.${i}.7`, scene.beganUs + i * 1e5];
+      resolveOverTcp(scene, atUs, [isNamed ? site : SITE]);
+      const ends = { from: parseIp(ME)!, to: parseIp(site)!, fromPort: 50_000 + i, toPort: 443 };
+      scene.packets.push({ ...ends, timeUs: atUs + 5_000, protocol: TCP, flags: SYN });
+    }
+  };
+  expect(await threatsOf(blocked(true))).toEqual([]);
+  expect(await threatsOf(blocked(false))).toEqual(['port_scan']);
 });
