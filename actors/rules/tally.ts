@@ -2,11 +2,13 @@
 import { admit, type CrowdedLru, newCrowdedLru } from '#proto/crowded-lru.ts';
 import { peek } from '#proto/lru.ts';
 
+/** The times of a key's last EVENTS_MAX events, in the order in which they were added and in ascending order. */
+type Events = { readonly added: number[]; readonly sorted: number[] };
+
 export type Tally = {
   readonly windowMs: number;
   readonly keysMax: number;
-  /** Times of the last EVENTS_MAX events of a key, in the order in which they were added. */
-  readonly events: CrowdedLru<number[]>;
+  readonly events: CrowdedLru<Events>;
 };
 
 /** Counts are capped here, because more events within a window add no information. */
@@ -18,13 +20,15 @@ export const newTally = (windowMs: number, keysMax: number): Tally => ({
   events: newCrowdedLru(),
 });
 
-const mostWithin = (windowMs: number, timesMs: readonly number[]): number => {
-  const sorted = new Float64Array(timesMs).sort();
-  let most = 0;
-  for (let last = 0; last < sorted.length; last += 1) {
-    if (sorted[last]! - sorted[last - most]! <= windowMs) most += 1;
-  }
-  return most;
+const insert = (sorted: number[], timeMs: number): void => {
+  let at = sorted.length;
+  for (; at > 0 && sorted[at - 1]! > timeMs; at -= 1) sorted[at] = sorted[at - 1]!;
+  sorted[at] = timeMs;
+};
+
+const add = ({ added, sorted }: Events, timeMs: number): void => {
+  if (added.push(timeMs) > EVENTS_MAX) sorted.splice(sorted.indexOf(added.shift()!), 1);
+  insert(sorted, timeMs);
 };
 
 /**
@@ -32,19 +36,15 @@ const mostWithin = (windowMs: number, timesMs: readonly number[]): number => {
  * arrives at its end, so long and short flows take turns.
  */
 export const tally = (counts: Tally, key: string, timeMs: number): number => {
-  const events = peek(counts.events, key) ?? [];
-  if (events.push(timeMs) > EVENTS_MAX) events.shift();
-  const isNear = (at: number): boolean => Math.abs(timeMs - at) <= counts.windowMs;
-  admit(counts.events, key, events, counts.keysMax, (others) => isNear(others.at(-1)!));
-  let near = 0;
-  let firstMs = timeMs;
-  let lastMs = timeMs;
-  for (const at of events) {
-    if (!isNear(at)) continue;
-    near += 1;
-    if (at < firstMs) firstMs = at;
-    if (at > lastMs) lastMs = at;
+  const { windowMs, keysMax } = counts;
+  const events = peek(counts.events, key) ?? { added: [], sorted: [] };
+  add(events, timeMs);
+  const isNear = (at: number): boolean => Math.abs(timeMs - at) <= windowMs;
+  admit(counts.events, key, events, keysMax, ({ added }) => isNear(added.at(-1)!));
+  const { sorted } = events;
+  let most = 0;
+  for (let last = 0; last < sorted.length; last += 1) {
+    if (isNear(sorted[last]!) && sorted[last]! - sorted[last - most]! <= windowMs) most += 1;
   }
-  if (lastMs - firstMs <= counts.windowMs) return near;
-  return mostWithin(counts.windowMs, events.filter(isNear));
+  return most;
 };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { newTally, tally } from '#actors/rules/tally.ts';
+import { EVENTS_MAX, newTally, tally } from '#actors/rules/tally.ts';
 
 test.each([1.1, 3])('clients that take turns are still counted at %d times the bound', (times) => {
   const counts = newTally(60_000, 200);
@@ -30,4 +30,11 @@ test('a flow that arrives late does not join the windows before and after it', (
   const counts = newTally(60_000, 2);
   const startsS = [0, 1, 2, 110, 111, 55, 60];
   expect(startsS.map((at) => tally(counts, 'a', at * 1000))).toEqual([1, 2, 3, 1, 2, 4, 5]);
+});
+
+test('a full count forgets the events that came first, even if their times are later', () => {
+  const counts = newTally(60_000, 2);
+  for (let k = 0; k < EVENTS_MAX; k += 1) tally(counts, 'a', 500_000 + k);
+  for (let k = 1; k <= 100; k += 1) expect(tally(counts, 'a', 1_000 - k)).toBe(k);
+  expect(tally(counts, 'a', 500_000)).toBe(EVENTS_MAX - 100);
 });
