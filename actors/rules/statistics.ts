@@ -12,7 +12,7 @@ import {
 } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
 import { INTRUSIONS, type Intrusion, intrusionsOf } from '#proto/intrusions.ts';
-import { isV4 } from '#proto/ip.ts';
+import { isV4, isV4At } from '#proto/ip.ts';
 import { GREETING_PORTS, LINE_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 import {
   asked,
@@ -48,7 +48,9 @@ const get = WINDOW.get;
  */
 const SILENT_PACKETS_MAX = 4;
 const GREETED_PACKETS_MAX = 6;
-const EMPTY_BYTES_MAX = 64;
+/** The header of IPv6 is 20 bytes longer. */
+const emptyBytesMax: WindowStatistic = (view, row) =>
+  isV4At(view, row * WINDOW.size + WINDOW.offset.address) ? 64 : 84;
 /** An FTP client that downloads files sends more than this per connection. */
 const SILENT_BYTES_MAX = 4;
 
@@ -58,7 +60,8 @@ const silentConnections: WindowStatistic = (view, row) => {
   const packets = get.tcpPackets(view, row);
   const isShort =
     packets <= SILENT_PACKETS_MAX * made ||
-    (packets <= GREETED_PACKETS_MAX * made && get.bytes(view, row) <= EMPTY_BYTES_MAX * packets);
+    (packets <= GREETED_PACKETS_MAX * made &&
+      get.bytes(view, row) <= emptyBytesMax(view, row) * packets);
   return isShort && get.payloadBytes(view, row) <= SILENT_BYTES_MAX * made ? made : 0;
 };
 

@@ -63,6 +63,17 @@ const best = ({ judgement, aggregates }: Judged, threat: Threat, side?: string):
 const A = '192.0.2.1';
 const B = '192.0.2.2';
 
+test.each([
+  [A, '198.51.100.2', 52],
+  ['2001:db8:a::1', '2001:db8:b::2', 72],
+])('empty connections with TCP timestamps from %s are a flood', (from, to, headers) => {
+  const packets = Array.from({ length: 800 }, (_, i) => {
+    const parts = session(i * 10, from, 40_000 + i, to, 25, 0);
+    return [...parts, { ...parts.at(-1)!, flags: ACK }].map((one) => ({ ...one, headers }));
+  });
+  expect(best(judged(packets.flat()), 'dos', 'destination')).toBeGreaterThan(0.9);
+});
+
 test('the table that comes with us is sound, and every rule names its technique, unit and limit', () => {
   const set = rules();
   expect(set.windows.length).toBeGreaterThan(15);

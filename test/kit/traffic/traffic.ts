@@ -31,6 +31,8 @@ export type Packet = {
   readonly sequence?: number;
   readonly acknowledgement?: number;
   readonly payload?: number;
+  /** The size of the IP and transport headers. Defaults to 40. */
+  readonly headers?: number;
   /** Defaults to 64,240. */
   readonly window?: number;
   readonly icmpType?: number;
@@ -77,7 +79,7 @@ export const packetRecords = (packets: readonly Packet[]): Uint8Array<ArrayBuffe
     set.tcpAcknowledgement(view, row, packet.acknowledgement ?? 0);
     set.windowBytes(view, row, packet.window ?? 64_240);
     set.payloadBytes(view, row, payload);
-    set.ipBytes(view, row, 40 + payload);
+    set.ipBytes(view, row, (packet.headers ?? 40) + payload);
     set.icmpType(view, row, packet.icmpType ?? 0);
     set.ttl(view, row, packet.ttl ?? 0);
     set.speech(view, row, packet.speech ?? 0);
