@@ -2,7 +2,7 @@
  * Detects tunnels in DNS over HTTPS (RFC 8484), whose queries are encrypted. People send a few queries before each page and none
  * while they read. A tunnel must keep polling to get any data back, so its longest pause is always the same.
  */
-import type { Address } from '#proto/ip.ts';
+import { type Address, type Cidr, contains, parseCidr } from '#proto/ip.ts';
 import { endsInV4 } from '#proto/nat64.ts';
 import type { Contact } from './contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
@@ -19,8 +19,17 @@ const RESOLVERS: ReadonlySet<number> = new Set(
     ...['185.222.222', '45.11.45', '185.228.168', '185.228.169', '76.76.2', '76.76.10', '223.5.5'],
   ].map((network) => network.split('.').reduce((number, part) => 256 * number + Number(part), 0)),
 );
+const RESOLVERS_V6: readonly Cidr[] = [
+  ...['2606:4700:4700::/48', '2606:4700::6810:f800/119', '2001:4860:4860::/48', '2620:fe::/48'],
+  ...['2a10:50c0::/48', '2620:119:35::/48', '2620:119:53::/48', '2620:119:fc::/48'],
+  ...['2a07:a8c0::/48', '2a07:a8c1::/48', '2a09::/48', '2a11::/48', '2a0d:2a00:1::/48'],
+  ...['2a0d:2a00:2::/48', '2606:1a40::/47', '2400:3200::/48'],
+].map((text) => parseCidr(text)!);
+
 const isResolver = (address: Address): boolean =>
-  endsInV4(address) && RESOLVERS.has((address[12]! << 16) | (address[13]! << 8) | address[14]!);
+  endsInV4(address)
+    ? RESOLVERS.has((address[12]! << 16) | (address[13]! << 8) | address[14]!)
+    : RESOLVERS_V6.some((network) => contains(network, address));
 
 const TLS_PORTS: ReadonlySet<number> = new Set([443, 853]);
 /** The minimum per flow, which lasts two minutes at most. */

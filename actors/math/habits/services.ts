@@ -1,5 +1,5 @@
 /** Ports on which the server speaks first by design, with the services that use them. */
-import type { Address } from '#proto/ip.ts';
+import { type Address, type Cidr, contains, parseCidr } from '#proto/ip.ts';
 import { endsInV4 } from '#proto/nat64.ts';
 
 /** Firewalls let these ports through, so messengers use them too. An unknown protocol on them needs more evidence. */
@@ -61,8 +61,15 @@ const MESSENGERS: ReadonlyMap<number, readonly [from: number, to: number]> = new
   [(95 << 8) | 161, [64, 79]],
 ]);
 
+const MESSENGERS_V6: readonly Cidr[] = [
+  '2001:67c:4e8::/48',
+  '2001:b28:f23c::/47',
+  '2001:b28:f23f::/48',
+  '2a0a:f280::/32',
+].map((text) => parseCidr(text)!);
+
 export const isMessenger = (address: Address): boolean => {
-  if (!endsInV4(address)) return false;
+  if (!endsInV4(address)) return MESSENGERS_V6.some((network) => contains(network, address));
   const [from, to] = MESSENGERS.get((address[12]! << 8) | address[13]!) ?? [1, 0];
   return address[14]! >= from && address[14]! <= to;
 };

@@ -130,6 +130,8 @@ test('whoever carries something in questions over TLS never pauses longer than h
   };
   const steady = [1.14, 1.15, 1.15, 1.16, 7, 1.15];
   expect(parts('1.1.1.1', steady)).toEqual(['malware_c2 steadyQuestions']);
+  expect(parts('2606:4700:4700::1111', steady)).toEqual(['malware_c2 steadyQuestions']);
+  expect(parts('2606:4700:10::1', steady)).toEqual([]);
   expect(parts('1.1.1.1', [9, 31, 1.2, 14, 6, 22])).toEqual([]);
   expect(parts('1.1.1.1', [9.1, 9.9, 10, 10.4, 9.3, 10.8])).toEqual([]);
   expect(parts(MASTER, steady)).toEqual([]);

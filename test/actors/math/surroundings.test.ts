@@ -34,6 +34,8 @@ test('at a port of the web it is odd there, too, but not of a messenger that is 
   expect(accusedOf({ ...hidden, context: person })).toEqual([DOUBTED]);
   expect(accusedOf(hidden)).toEqual([]);
   expect(accusedOf({ ...hidden, context: person, to: '149.154.167.51' })).toEqual([]);
+  expect(accusedOf({ ...hidden, context: person, to: '2001:67c:4e8:f002::a' })).toEqual([]);
+  expect(accusedOf({ ...hidden, context: person, to: '2001:67c:4e9::a' })).not.toEqual([]);
 });
 
 test('lines on which nothing comes back are those of files', () => {
