@@ -51,8 +51,9 @@ test(
     await give('192.0.2.1', { status: 429 });
     await give('192.0.2.1', { status: 409, json: { detail: 'the validators have refused it' } });
     await give('192.0.2.1', { status: 502 });
+    await give('192.0.2.2', { status: 503 });
     await give('192.0.2.2', { status: 502 });
-    expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 1, 1, 1, 5, 6]);
+    expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 1, 1, 1, 5, 6, 6]);
     await page.getByRole('alert').getByText('may have been carried out').waitFor();
   },
 );

@@ -335,6 +335,7 @@ test('an order that is not in force says at which agent and why, or that it may 
   );
   expect(of('unanswered')).toMatch(/may still be agreed on/);
   expect(outcomeSays({})).toBe('Done.');
+  expect(outcomeSays({ warnings: ['tcp/22 stays open'] })).toBe('Done. Note: tcp/22 stays open.');
 });
 
 test('on a node without an agent, policies are asked for again after a new block', () => {

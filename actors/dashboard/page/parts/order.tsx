@@ -43,6 +43,9 @@ const newKey = (): string => crypto.getRandomValues(new Uint32Array(4)).join('-'
 const isUnanswered = (fault: unknown): boolean =>
   !(fault instanceof Refusal) || [0, 502, 504].includes(fault.status);
 
+/** Whether the node may hold a signed order, with which it goes on if the same key comes again. */
+const isUnfinished = (fault: unknown): boolean => fault instanceof Refusal && fault.status === 503;
+
 /** Whether the order itself was refused. The node would answer its key with the same refusal even after the cause has gone. */
 const isRejected = (fault: unknown): boolean =>
   fault instanceof Refusal &&
@@ -75,7 +78,8 @@ const Question = ({ label, says, path, hasReason = true, onEnd, onLate, ...rest 
       if (isUnanswered(refusal)) {
         unanswered.current = attempt;
         message += ' The order may have been carried out anyway.';
-      } else if (attempt === last && isRejected(refusal)) unanswered.current = undefined;
+      } else if (isUnfinished(refusal)) unanswered.current = attempt;
+      else if (attempt === last && isRejected(refusal)) unanswered.current = undefined;
       (element.isConnected ? setFault : onLate)(message);
       setBusy(false);
     }

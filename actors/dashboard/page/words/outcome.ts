@@ -5,7 +5,9 @@ import { answerOf } from './waiting.ts';
 type Decision = OrderOutcome['decisions'][number];
 
 /** Orders that no validator has to agree on have none of these fields. */
-export type Outcome = Partial<Pick<OrderOutcome, 'ok' | 'stillInForce' | 'stillAllowed'>> & {
+export type Outcome = Partial<
+  Pick<OrderOutcome, 'ok' | 'stillInForce' | 'stillAllowed' | 'warnings'>
+> & {
   readonly decisions?: readonly Pick<Decision, 'fate' | 'code' | 'acks'>[];
 };
 
@@ -28,5 +30,6 @@ export const outcomeSays = (outcome: Outcome): string => {
   const [blocked, allowed] = [networksOf(outcome.stillInForce), networksOf(outcome.stillAllowed)];
   if (blocked !== '') said.push(`Another policy still blocks ${blocked}.`);
   if (allowed !== '') said.push(`Another policy still lets ${allowed} through.`);
+  for (const warning of outcome.warnings ?? []) said.push(`Note: ${warning}.`);
   return said.join(' ');
 };
