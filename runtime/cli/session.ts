@@ -1,5 +1,6 @@
 /** One run of a system, from its first message to its report: when it ends and what is shown meanwhile. */
 import { filter, firstValueFrom, from, map, merge, Observable, switchMap } from 'rxjs';
+import { monotonicMs } from '#native/clock.ts';
 import { longTimer } from '#native/long-timer.ts';
 import type { LogFields } from '#runtime/actor.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
@@ -69,11 +70,13 @@ export const liveDisplay = (
   let isOpen = true;
   const draw = ({ now, before }: Frame): void =>
     screen.draw([...statusLines(header(), now, before, screen.width()), ...footer], !isOpen);
-  const view = frames(snapshots(take, REDRAW_MS)).subscribe(draw);
+  // Uptime and rates must not jump when the machine's clock is set.
+  const timed = async (): Promise<Snapshot> => ({ ...(await take()), atMs: monotonicMs() });
+  const view = frames(snapshots(timed, REDRAW_MS)).subscribe(draw);
   const drawLast = async (): Promise<void> => {
     footer = [];
     try {
-      draw({ now: await take(), before: undefined });
+      draw({ now: await timed(), before: undefined });
     } catch {
       // The system never started, and its errors are printed separately.
     }

@@ -1,6 +1,7 @@
 /** `start <topology>`: runs a node until it is told to stop, its time is over or its source has ended. */
 import { fileURLToPath } from 'node:url';
 import { filter, firstValueFrom, ReplaySubject, Subject } from 'rxjs';
+import { monotonicMs } from '#native/clock.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { LogFields } from '#runtime/actor.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
@@ -102,7 +103,7 @@ const displayFor = (wanted: Wanted, io: CliIo, launched: () => Launched | undefi
   }
   // A terminal that hangs up refuses every write. That must not end the process: SIGHUP drains it.
   process.stdout.removeAllListeners('error').on('error', () => {});
-  const startedAtMs = Date.now();
+  const startedAtMs = monotonicMs();
   return liveDisplay(
     process.stdout,
     () => viewHeader(topology.view, file, startedAtMs, launched()?.system.tree()),

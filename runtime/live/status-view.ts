@@ -18,6 +18,7 @@ import { startLines } from './start-view.ts';
 export type ViewHeader = {
   readonly node: string;
   readonly topology: string;
+  /** By `monotonicMs`. */
   readonly startedAtMs: number;
   /** Where the API listens, e.g. `http://127.0.0.1:8080/api/v1`; '' without one. */
   readonly api: string;

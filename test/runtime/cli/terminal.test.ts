@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
+import { monotonicMs } from '#native/clock.ts';
 import { inWords } from '#runtime/cli/launch.ts';
 import { liveDisplay, SOURCE_ENDED } from '#runtime/cli/session.ts';
 import { statusText } from '#runtime/cli/status.ts';
@@ -54,6 +55,14 @@ test('while a node stops at the end of its source, the live view fits 80 columns
   await display.close();
   const lines = stripVTControlCharacters(out.written[0]!).split('\n');
   expect(lines.filter(({ length }) => length >= 80)).toEqual([]);
+});
+
+test('the uptime of the live view does not follow a clock that is set', async () => {
+  const out = recorder();
+  const header = { node: 'n', topology: 't', startedAtMs: monotonicMs(), api: '', source: '' };
+  const fiveHoursLater = async () => sampleSnapshot({ atMs: header.startedAtMs + 5 * 3_600_000 });
+  await liveDisplay(out, () => header, fiveHoursLater).close();
+  expect(out.written.join('')).toContain('up 00:');
 });
 
 test('a notice or a fact adds no line of its own to the status', () => {
