@@ -159,7 +159,10 @@ const inBranch = (
 const atPath = (places: readonly ActorPlace[], actor: string, path: string): Found => {
   const place = places.find((p) => p.path === path && p.actor === actor);
   if (place !== undefined) return { found: 'one', index: place.index };
-  return verdict(places.filter((p) => p.actor === actor && within(path, p.path)));
+  const inside = places.filter((p) => p.actor === actor && within(path, p.path));
+  // A child that joins the group later must not make the group's address ambiguous.
+  const original = inside.filter(({ origin }) => origin === undefined || !within(path, origin));
+  return verdict(original.length > 0 ? original : inside);
 };
 
 /**

@@ -122,3 +122,12 @@ test('exactly the lanes of sends are laid, with ways back for answers, and mailb
   ]);
   expect(unresolved).toEqual(['r -> x']);
 });
+
+test('the address of a group keeps its actor when another of that kind joins the group', () => {
+  const first = { index: 0, path: 'g.x', name: 'x', actor: 'worker', thread: 0 };
+  const later = { ...first, index: 1, path: 'g.y', name: 'y', origin: 'g.y' };
+  for (const one of [first, { ...first, origin: 'g' }]) {
+    expect(resolve([one, later], '', 'worker', '.g')).toEqual({ found: 'one', index: 0 });
+  }
+  expect(resolve([later], '', 'worker', '.g')).toEqual({ found: 'one', index: 1 });
+});
