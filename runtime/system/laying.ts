@@ -52,9 +52,10 @@ const receiversOf = (
   }
 };
 
-const serviceTable = (sendings: readonly Sending[]): ServiceTable => {
+/** An actor on another node never registers here, and its offer would hide the providers in the groups above it. */
+const serviceTable = (sendings: readonly Sending[], specs: readonly ActorSpec[]): ServiceTable => {
   const offers = sendings
-    .filter((s) => s.service === 'offered')
+    .filter((s) => s.service === 'offered' && specs[s.from]!.at === undefined)
     .map((s) => ({ service: s.actor, actor: s.from }))
     .sort((a, b) => a.actor - b.actor);
   return { offers, memory: new SharedArrayBuffer(4 * (offers.length + SERVICES_SPARE)) };
@@ -79,7 +80,7 @@ export const layLanes = (
       known.delivers ||= delivers;
     }
   };
-  const services = serviceTable(sendings);
+  const services = serviceTable(sendings, specs);
   for (const s of sendings) {
     if (s.service === 'offered') continue;
     const found = receiversOf(s, places, services.offers);

@@ -131,3 +131,16 @@ test('the address of a group keeps its actor when another of that kind joins the
   }
   expect(resolve([later], '', 'worker', '.g')).toEqual({ found: 'one', index: 1 });
 });
+
+test('a provider on another node does not hide the providers of this node', () => {
+  const [near, user, far] = [a('near'), a('user'), a('far', { at: 'away' })];
+  const all = placesOf(supervisor('root', [near, supervisor('g', [user, far])]));
+  const sendings = (['offered', 'used', 'offered'] as const).map((service, from) => ({
+    from,
+    actor: 'scoring',
+    service,
+    answers: false,
+  }));
+  const { services } = layLanes(all, [near, user, far], sendings, { words: 1024 });
+  expect(services.offers).toEqual([{ service: 'scoring', actor: 0 }]);
+});
