@@ -246,8 +246,8 @@ export type Effects<Self extends Message, Io extends IoCommands = Record<never, 
   stop(child: Address): void;
   /**
    * Starts a child: an actor `of` this kind, or a group or pool that contains one. The child joins the group at the path `under`, by
-   * default this actor's group, which supervises it like any other child and stops it when the group ends. `resume` gets the child's
-   * address. At most 1,024 actors started this way can run at a time.
+   * default the one around this actor or its pool. That group supervises it like any other child, and stops it when the group ends.
+   * `resume` gets the child's address. At most 1,024 actors started this way can run at a time.
    */
   start<D extends Declaration, const R extends Message>(
     of: Address<D>,

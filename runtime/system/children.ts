@@ -90,7 +90,9 @@ export class Children {
 
   /** `from` is the path of the calling actor, or '' for the program. */
   async start(from: string, of: Wanted, child: StartedLine): Promise<StartedAt> {
-    const { under = parentOf(from) } = child;
+    // A pool takes no further children, so those of its members join the group around it.
+    const pool = this.population.census.memberAt(from)?.place.pool;
+    const { under = parentOf(pool?.path ?? from) } = child;
     const path = joinPath(under, child.name);
     const before = this.lineAt(path);
     // Watchers and the program hear of a permanent end before supervision reports it here.

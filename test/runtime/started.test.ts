@@ -146,3 +146,18 @@ test('who comes later gets the place of one who has ended, and none of its messa
     expect(await served(bob, 1)).toBe('no-such-actor');
   }
 });
+
+test('the child of a pool’s member joins the group around the pool', async () => {
+  await system.start(office, {
+    name: 'crew',
+    under: 'desk',
+    module: fixture('office'),
+    pool: { size: 1 },
+  });
+  const hired = await system.ask(
+    at(office, '.desk.crew'),
+    { kind: 'hire', customer: 'ada', thread: 'head' },
+    60_000,
+  );
+  expect(hired).toMatchObject({ value: { error: '', clerk: { branch: '.desk.ada' } } });
+});
