@@ -48,6 +48,8 @@ type Line = {
   /** Settles when the child's modules have loaded or the loading has failed. */
   loading?: Promise<unknown>;
   isStarted?: true;
+  /** The child's path inside the group that it shares with its durable mailboxes. Listings and `init` give this one. */
+  innerPath?: string;
   ending?: Promise<void>;
   /** Rejected when the child is stopped, so that its end need not wait for an import that hangs. */
   readonly stopped: PromiseWithResolvers<never>;
@@ -135,7 +137,7 @@ export class Children {
     if (far !== undefined && far.node !== this.spec.node.name) {
       throw new RangeError(`${far.path} runs on ${far.node}, and only that node can stop it`);
     }
-    const line = this.lineAt(path);
+    const line = this.lineAt(path) ?? [...this.lines].find((one) => one.innerPath === path);
     if (line !== undefined) return this.end(line);
     const known = this.population.members.find((m) => isAtOrBelow(path, m.place.path));
     if (known === undefined) return; // it has ended already
@@ -191,7 +193,9 @@ export class Children {
     if (endings.length > 0) await Promise.race([Promise.all(endings), line.stopped.promise]);
     this.checkWanted(line);
     this.checkOpen(under);
-    line.members = this.population.census.admit(under, this.kept(spec, under));
+    const kept = this.kept(spec, under);
+    line.members = this.population.census.admit(under, kept);
+    if (kept !== spec) line.innerPath = joinPath(line.path, spec.name);
     line.isAdmitted = true;
     const begun = this.supervision.add(line.members);
     if (line.members.length === 0) return { begun: Promise.resolve() };

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
-import { type ChildOptions, type System, startSystem } from '#runtime/library.ts';
+import { at, type ChildOptions, type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { postOffice } from './post-office.ts';
@@ -111,4 +111,10 @@ test('a topic without brokers is refused by name', async () => {
     error: 'failed',
     reason: 'customers.ada.ada: the topic letters needs brokers; name them in the option kafka',
   });
+});
+
+test('it can be stopped by its own path, which a listing gives', async () => {
+  await hire('ada', false);
+  await system.stop(at(reader, '.customers.ada.ada'));
+  expect(system.metrics().actors.filter(({ path }) => path.includes('ada'))).toEqual([]);
 });
