@@ -146,7 +146,7 @@ class Running {
     const { population, children, tells } = this;
     const around = { population, children, isStopping: (): boolean => this.supervision.halted };
     this.deliveries = new ProgramDeliveries(spec, around);
-    const { callsAt, ...calls } = programCalls(population, tells, this.deliveries, children);
+    const { callsAt, ...calls } = programCalls(spec, population, tells, this.deliveries, children);
     this.calls = calls;
     this.observed = { ...around, callsAt };
     this.guests = new GuestPlaces(this.population, (text) => this.log('warn', text));

@@ -10,7 +10,7 @@ import { HEADER_WORDS, KIND_MASK } from '#native/lanes/record.ts';
 import { createArena, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';
 import type { Address } from '../actor.ts';
-import { LANE_DEFAULTS, SLAB_DEFAULTS } from '../spec.ts';
+import { LANE_DEFAULTS, SLAB_DEFAULTS, type SystemSpec } from '../spec.ts';
 import { OutEnvelope } from './envelope.ts';
 import type { Message } from './message.ts';
 
@@ -22,11 +22,22 @@ export type LayoutCopy = {
   readonly answer: (to: Address, kind: string, answer: object) => object;
 };
 
-export const openLayoutCopy = (): LayoutCopy => {
+/** The copy takes what fits the defaults, and more if the system's `lanes` or `slabs` are larger. */
+export const openLayoutCopy = ({
+  lanes,
+  slabs,
+}: Pick<SystemSpec, 'lanes' | 'slabs'> = {}): LayoutCopy => {
   const wakers = openWakers(new SharedArrayBuffer(wakersBytes(1)));
-  const pool = new SlabPool(createArena(SLABS, SLAB_DEFAULTS.bytes, 1), 0, wakers);
-  const memory = mappedMemory(laneBytes(LANE_DEFAULTS.words));
+  const { count, bytes } = slabs ?? SLAB_DEFAULTS;
+  const slabBytes = Math.max(bytes, SLAB_DEFAULTS.bytes);
+  const slabsFor = (size: number): number => Math.ceil(size / slabBytes);
+  const ordinary = slabsFor(SLABS * SLAB_DEFAULTS.bytes);
+  // Ordinary slabs are used in turn, whereas the reserve takes memory only for a message with several large fields.
+  const reserve = { count: Math.max(SLABS, slabsFor(count * bytes)) - ordinary, actors: 1 };
+  const pool = new SlabPool(createArena(ordinary, slabBytes, 1, reserve), 0, wakers);
+  const memory = mappedMemory(laneBytes(Math.max(lanes?.words ?? 0, LANE_DEFAULTS.words)));
   const lane = new Lane(memory, { index: 0, from: 0, to: 0 }, wakers, pool);
+  lane.receiver = 0; // Only a lane with a receiver may use the reserve.
   const out = new OutEnvelope(0, () => 1, false);
   const received = <T extends object>(read: (body: number, kind: number) => T): T => {
     lane.publish();

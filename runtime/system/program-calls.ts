@@ -10,6 +10,7 @@ import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from '../mailbox/router.ts';
 import { wantedOf } from '../mailbox/starting.ts';
 import type { SystemDeliveryOutcome } from '../outcomes.ts';
+import type { SystemSpec } from '../spec.ts';
 import type { Children } from './children.ts';
 import { type Found, indicesOf } from './directory.ts';
 import type { Member } from './member.ts';
@@ -141,6 +142,7 @@ const firstOf = async (outcomes: readonly Promise<ProgramOutcome>[]): Promise<Pr
 };
 
 export const programCalls = (
+  spec: SystemSpec,
   population: Population,
   tells: ProgramTells,
   deliveries: ProgramDeliveries,
@@ -155,7 +157,7 @@ export const programCalls = (
   let copy: LayoutCopy | undefined;
   const addressed = (to: Address, message: Message, verb: Verb) => {
     checkAddress(to);
-    copy ??= openLayoutCopy();
+    copy ??= openLayoutCopy(spec);
     const checked = copy.message(to, message);
     const { replyTo: _, ...fields } = checked as Message & { readonly replyTo?: unknown };
     const found = population.census.find(to.name, to.branch);

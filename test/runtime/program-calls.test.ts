@@ -3,7 +3,17 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { address, at, question, type System, startSystem, str } from '#runtime/library.ts';
+import {
+  address,
+  at,
+  blob,
+  question,
+  type System,
+  shared,
+  startSystem,
+  str,
+} from '#runtime/library.ts';
+import { openLayoutCopy } from '#runtime/mailbox/layout-copy.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
 import { library } from './fixtures/library.ts';
@@ -86,4 +96,20 @@ test('an answer consists of its declared fields, whatever object holds them', as
   const books = await system.ask(library, { kind: 'books' }, 20_000);
   const page = Uint8Array.of(1, 1);
   expect(books).toEqual({ ok: true, value: { books: [{ title: 'A', page }] } });
+});
+
+test('a message of the program may be as large as the lanes and slabs of its system allow', () => {
+  const wide = address('wide', {
+    texts: { a: str, b: str, c: str, d: str, e: str },
+    rows: { a: shared },
+    pair: { a: blob, b: blob },
+  });
+  const [text, bytes] = ['x'.repeat(30_000), new Uint8Array(17 << 20)];
+  const texts = { kind: 'texts', a: text, b: text, c: text, d: text, e: text };
+  const rows = { kind: 'rows', a: bytes.subarray(0, 1 << 20) };
+  const pair = { kind: 'pair', a: bytes, b: bytes };
+  const copy = openLayoutCopy({ lanes: { words: 1 << 18 }, slabs: { count: 64, bytes: 1 << 20 } });
+  for (const message of [texts, rows, pair, pair]) {
+    expect(copy.message(wide, message).kind).toBe(message.kind);
+  }
 });
