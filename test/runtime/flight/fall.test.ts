@@ -136,3 +136,11 @@ test('bytes that the message in hand only looked at are in the report as they we
   const base64 = Buffer.alloc(4, 7).toString('base64');
   expect(fall!.dump()).toMatchObject({ message: { bytes: { $: 'bytes', base64 } } });
 });
+
+test('a replay sends large blobs, and refuses the tells that a running actor cannot send', () => {
+  const tell = replayEffects(fragile).fx.tell as (...given: unknown[]) => void;
+  tell(fragile.self, { kind: 'keep', bytes: new Uint8Array(9 << 20) });
+  const store = address('store', { order: delivery({}) });
+  expect(() => tell(store, { kind: 'order' })).toThrow('send it with `deliver`');
+  expect(() => tell(undefined, { kind: 'order' })).toThrow('undefined is not an address');
+});
