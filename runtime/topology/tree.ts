@@ -31,20 +31,27 @@ type Work = {
 const REFERENCE = /^\$([A-Za-z][A-Za-z0-9]*)$/;
 const EMPTY = (at: SourceLocation): Located => ({ type: 'map', at, entries: new Map() });
 
-const substitute = (node: Located, scope: Scope, path: string, work: Work): Located => {
+type Scalar = Extract<Located, { readonly type: 'scalar' }>;
+type Change = (node: Scalar, path: string) => Located;
+
+const mapScalars = (node: Located, path: string, change: Change): Located => {
   if (node.type === 'list') {
-    return {
-      ...node,
-      items: node.items.map((one, k) => substitute(one, scope, `${path}.${k}`, work)),
-    };
+    return { ...node, items: node.items.map((one, k) => mapScalars(one, `${path}.${k}`, change)) };
   }
   if (node.type === 'map') {
     const entries = [...node.entries].map(([key, entry]): [string, Entry] => [
       key,
-      { ...entry, value: substitute(entry.value, scope, `${path}.${key}`, work) },
+      { ...entry, value: mapScalars(entry.value, `${path}.${key}`, change) },
     ]);
     return { ...node, entries: new Map(entries) };
   }
+  return change(node, path);
+};
+
+const substitute = (node: Located, scope: Scope, path: string, work: Work): Located =>
+  mapScalars(node, path, (one, where) => resolved(one, scope, where, work));
+
+const resolved = (node: Scalar, scope: Scope, path: string, work: Work): Located => {
   const written = text(node);
   if (written?.startsWith('$$')) return { ...node, value: written.slice(1) };
   const name = written === undefined ? undefined : REFERENCE.exec(written)?.[1];
@@ -95,13 +102,16 @@ const expandUse = (node: Located, path: string, scope: Scope, work: Work): Line 
     return undefined;
   }
   const given = substitute(get(node, 'with') ?? EMPTY(node.at), scope, `${path}.with`, work);
-  const defaults = get(template, 'with');
+  const self = scalar(name, get(node, 'name')?.at ?? node.at);
+  // Other texts with a `$` stay as they are, because existing files do not escape them here.
+  const named: Change = (one) => (text(one) === '$self' ? self : one);
+  const defaults = mapScalars(get(template, 'with') ?? EMPTY(node.at), path, named);
   const inner = new Map([...scope].filter(([key]) => key !== 'self'));
   for (const source of [defaults, given]) {
-    if (source?.type !== 'map') continue;
+    if (source.type !== 'map') continue;
     for (const [key, entry] of source.entries) inner.set(key, entry.value);
   }
-  inner.set('self', scalar(name, get(node, 'name')?.at ?? node.at));
+  inner.set('self', self);
   const body = merged(without(template, ['with']), without(node, ['use', 'with']));
   const local: Work = { ...work, used: new Set(), inside };
   const line = expandGroup(body, path, inner, local, node.at);

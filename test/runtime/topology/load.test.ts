@@ -1,9 +1,11 @@
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { parseYaml, plain } from '#runtime/topology/document.ts';
 import { type LoadOptions, loadText, loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
 import { systemSpec } from '#runtime/topology/system-spec.ts';
+import { expandTree } from '#runtime/topology/tree.ts';
 import { actorsOf } from '#runtime/topology/view.ts';
 
 const actorsRoot = new URL('../fixtures-topology/actors/', import.meta.url);
@@ -260,4 +262,16 @@ test('broken YAML is reported with its line, a missing file by name', async () =
   expect(missing.ok ? [] : missing.error.map(formatProblem)).toEqual([
     '/no/such.yaml (document): there is no such file',
   ]);
+});
+
+test('$self is replaced in the defaults of a template, and other texts there stay as they are', () => {
+  const { root } = parseYaml(
+    't.yaml',
+    `
+templates:
+  t: { with: { names: [$self, $other, $$x] }, children: [{ name: a, actor: a, config: $names }] }
+supervise: { children: [{ name: v1, use: t }] }`,
+  );
+  const { settings } = expandTree(root).tree.children[0]!.children[0]!;
+  expect(plain(settings)).toMatchObject({ config: ['v1', '$other', '$$x'] });
 });
