@@ -9,9 +9,10 @@ import { getSystemErrorName } from 'node:util';
 import koffi from 'koffi';
 
 const AF_PACKET = 17;
-const TYPE = { raw: 3, datagram: 2, nonBlocking: 0x800 } as const;
+const TYPE = { raw: 3, datagram: 2, nonBlocking: 0x800, closeOnExec: 0x8_0000 } as const;
 const ETH_P_ALL = 3;
 const SOL_SOCKET = 1;
+const SO_RCVBUF = 8;
 const SO_ATTACH_FILTER = 26;
 const SO_RCVBUFFORCE = 33;
 const SOL_PACKET = 263;
@@ -125,7 +126,7 @@ type Opened = { readonly fd: number; readonly index: number; readonly hardware: 
 /** Opens a socket that is bound to one interface; closes it again when that fails. */
 const openOn = (libc: Bindings, name: string, type: number, bufferBytes: number): Opened => {
   // With protocol 0, the socket receives nothing until it is bound.
-  const fd = libc.socket(AF_PACKET, type | TYPE.nonBlocking, 0) as number;
+  const fd = libc.socket(AF_PACKET, type | TYPE.nonBlocking | TYPE.closeOnExec, 0) as number;
   if (fd < 0) {
     const code = getSystemErrorName(-koffi.errno());
     const why =
@@ -137,8 +138,10 @@ const openOn = (libc: Bindings, name: string, type: number, bufferBytes: number)
     libc.close(fd);
     throw new Error(`there is no network interface ${name}; there are: ${interfaces()}`);
   }
-  // Without CAP_NET_ADMIN the buffer keeps its default size, so a flood causes more drops. They are counted.
-  libc.setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, bytesOfU32(bufferBytes), 4);
+  // The kernel caps the first request at net.core.rmem_max. The second has no cap, but needs CAP_NET_ADMIN.
+  for (const option of [SO_RCVBUF, SO_RCVBUFFORCE]) {
+    libc.setsockopt(fd, SOL_SOCKET, option, bytesOfU32(bufferBytes), 4);
+  }
   const address = new Uint8Array(SOCKADDR_LL_BYTES);
   const view = new DataView(address.buffer);
   view.setUint16(0, AF_PACKET, true);

@@ -9,10 +9,10 @@ import { ROOT } from '#test/kit/node/processes.ts';
 
 const PROGRAM = path.join(ROOT, 'test/kit/machine/live-interfaces.ts');
 const RUN_MS = 900_000;
-const canRun = isRoot && hasPrograms('ip');
+const canRun = isRoot && hasPrograms('ip', 'ss', 'setpriv');
 
 test.skipIf(!canRun)(
-  'each packet of the loopback, of a tunnel, of a mirror port and of interfaces that come back is heard once (needs root and ip)',
+  'each packet of the loopback, of a tunnel, of a mirror port and of interfaces that come back is heard once (needs root, iproute2 and setpriv)',
   { timeout: RUN_MS },
   async () => {
     const name = `cm${process.pid}-live`;
@@ -20,7 +20,8 @@ test.skipIf(!canRun)(
     try {
       const words = ['netns', 'exec', name, process.execPath, '--no-warnings', PROGRAM];
       const { stdout } = await promisify(execFile)('ip', words, { cwd: ROOT, timeout: RUN_MS });
-      const { results, log, events, heardAfter, dropped, warnings, crowded } = JSON.parse(stdout);
+      const { results, log, events, heardAfter, dropped, warnings, crowded, confined } =
+        JSON.parse(stdout);
       const all = { loopback: 20, tunnel: 20, upAgain: 20, wire: 20, madeAnew: 20 };
       expect(results).toEqual({ ...all, unasked: 0, mirrored: 20 });
       expect(events, 'of an interface that is removed while frames wait').toEqual(['down', 'back']);
@@ -28,6 +29,9 @@ test.skipIf(!canRun)(
       expect(dropped, 'before an interface was made anew').toBeGreaterThan(150);
       expect(warnings, 'when a socket is closed').toEqual([]);
       expect(crowded).toBe('packets of lo cannot be read: EMFILE');
+      // The kernel doubles the size that is asked for.
+      expect.soft(confined, 'the buffer without CAP_NET_ADMIN').toContain('rb400000');
+      expect(confined, 'a child holds the socket').not.toContain('"ss"');
       // An interface's return is logged only at the next check, up to a second later, and the program does not wait for that.
       expect(log.filter((line: string) => line.includes(' is down'))).toEqual([
         'tun0 is down: capturing resumes when it is back',

@@ -229,6 +229,17 @@ const refusalOf = (name: string): string => {
     return (error as Error).message;
   }
 };
+/** What `ss` shows of the socket of a sensor with the one capability of its systemd unit. */
+const sensor = `
+  const { openPacketSocket } = await import('${import.meta.resolve('#native/packet-socket.ts')}');
+  openPacketSocket('lo', { bufferBytes: 200_000, promiscuous: false });
+  process.getBuiltinModule('node:child_process').execFileSync('ss', ['-0mp'], { stdio: 'inherit' });`;
+const confined = execFileSync(
+  'setpriv',
+  ['--bounding-set=-all,+net_raw', process.execPath, '--input-type=module', '-e', sensor],
+  { encoding: 'utf8' },
+);
+
 // The lowest free descriptor becomes the limit, so none is left.
 const free = openSync('/dev/null', 'r');
 closeSync(free);
@@ -237,5 +248,7 @@ const setrlimit = koffi.load(null).func('int setrlimit(int resource, const uint6
 const { stdout } = process;
 setrlimit(RLIMIT_NOFILE, [free, free]);
 const crowded = refusalOf('lo');
-stdout.write(JSON.stringify({ results, log, events, heardAfter, dropped, warnings, crowded }));
+stdout.write(
+  JSON.stringify({ results, log, events, heardAfter, dropped, warnings, crowded, confined }),
+);
 process.exit(0);
