@@ -44,6 +44,20 @@ test('a file is of the class that its name begins with, or else of that of its f
   expect(classOf('week__1/ddos.pcap')).toBe('ddos');
 });
 
+test.each([
+  ['benign/web/1.pcap', '', 'benign'],
+  ['port_scan/syn/1.pcap', '', 'port_scan'],
+  ['mixed/web/1.pcap', '', 'web'],
+  ['CIC-DDoS2019/benign.pcap', '', 'benign'],
+  ['benign/scanner.pcap', '', 'benign'],
+  ['1.pcap', 'benign', 'benign'],
+  ['login.pcap', 'benign', 'benign'],
+  ['ddos.pcap', 'scans', 'ddos'],
+  ['1.pcap', 'web-server', '1'],
+])('%s in the evaluated folder "%s" is of the class %s', (file, root, name) => {
+  expect(classOf(file, root)).toBe(name);
+});
+
 const PIECES = [...'aZ2_./ &\n扫\ud800', '__', 'DoS', 'scan', 'normal', 'c&c', 'tunnel'];
 
 test('any text is a class that expects threats or nothing, and leaves the class before __ alone', () => {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { htmlOf } from '../../bench/detection/evaluation/html.ts';
 import type { Incident } from '../../bench/detection/evaluation/incidents.ts';
-import { alertTimesOf, pageOf } from '../../bench/detection/evaluation/page.ts';
+import { alertTimesOf, pageOf, percent } from '../../bench/detection/evaluation/page.ts';
 import type { Report } from '../../bench/detection/evaluation/score.ts';
 
 const incident = (threat: Incident['threat'], firstAlertS: number): Incident => ({
@@ -49,4 +49,9 @@ test('names and labels stay text, in a browser and in a terminal', () => {
   const text = pageOf(report, []);
   expect(text).toContain('| scan "<img>&\\| [2J | captures |');
   expect(html + text).not.toContain('\u001b');
+});
+
+test('a share is shown as none or all only if it is', () => {
+  const shown = [0, 0.00004, 0.3271, 0.9996, 1].map(percent);
+  expect(shown).toEqual(['0 %', '0.004 %', '32.7 %', '99.96 %', '100 %']);
 });

@@ -201,3 +201,32 @@ test('packets that are cut off are told of, except in the generated captures of 
   const { said } = await evaluate(folder.path);
   expect(said).toEqual([expect.stringMatching(/own\.pcap: .* are cut off after 160 bytes/)]);
 });
+
+test('the evaluated folder gives its class to files without one', async () => {
+  const folder = folderWith({ 'benign/1.pcap': packetAt(0) });
+  for (const given of ['benign', 'benign/1.pcap']) {
+    const { report } = await findings(path.join(folder, given));
+    expect(report.perClass).toMatchObject([{ class: 'benign', n: 1 }]);
+  }
+});
+
+const TO_VICTIM = { source: '198.51.100.7', target: '192.0.2.9', fromMs: 0, toMs: 1 };
+const VISIT = { ...TO_VICTIM, label: 0, accused: false, judged: false };
+const TABLE = { hours: 1, labels: ['BENIGN', 'DDoS'], abstained: 0, incidents: [] };
+
+test('an incident that names only a victim counts for its flood, or else against its visitors', () => {
+  const told = { threat: 'ddos', confidence: 0.9, spoofable: true, action: 'none' } as const;
+  const incidents = [{ ...TO_VICTIM, ...told, source: '', firstAlertS: 0, alertUs: 0 }];
+  const figures = (...flows: (typeof VISIT)[]) =>
+    reportOf([{ file: 'a.csv', run: { ...TABLE, flows, incidents } }]).perClass;
+  const flood = { ...VISIT, label: 1 };
+  const missed = { ...flood, target: '192.0.2.10' };
+  expect(figures(VISIT, flood, missed)).toMatchObject([{ fpr: 0 }, { tpr: 0.5 }]);
+  expect(figures(VISIT)).toMatchObject([{ fpr: 1 }]);
+});
+
+test('one accused flow among many is not rounded away', () => {
+  const flows = [...Array(24_999).fill(VISIT), { ...VISIT, accused: true }];
+  const { perClass } = reportOf([{ file: 'a.csv', run: { ...TABLE, flows } }]);
+  expect(perClass).toMatchObject([{ fpr: 0.00004 }]);
+});

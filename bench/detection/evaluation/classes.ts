@@ -16,6 +16,14 @@ const means = (words: string, expected: Expected): Meaning => ({
 
 const ORDINARY = means('normal(?:traffic)? background ordinary', []);
 
+/** These words also name ordinary traffic, or a variety of another attack. */
+const HINTS: readonly Meaning[] = [
+  means('probe probing', ['port_scan']),
+  means('password login credential', ['brute_force']),
+  means('slow syn (?:arp|dhcp|broadcast)?storm', DENIAL),
+  means('web sql', MALWARE),
+];
+
 /**
  * The first entry that matches a whole word of the name wins. Words that name an attack come before
  * those that only hint at one: `c2_slow` is malware, `http_slow` is not.
@@ -37,10 +45,7 @@ const MEANINGS: readonly Meaning[] = [
   means('webattack webshell xss sqli .*inject(?:ion)? exploit(?:ation|kit)?', MALWARE),
   means('anomaly anomalies anomalous', ['anomaly']),
   ORDINARY,
-  means('probe probing', ['port_scan']),
-  means('password login credential', ['brute_force']),
-  means('slow syn (?:arp|dhcp|broadcast)?storm', DENIAL),
-  means('web sql', MALWARE),
+  ...HINTS,
 ];
 
 /** CIC-DDoS2019 calls these floods by their protocols alone. */
@@ -90,12 +95,22 @@ export const isPlaceholder = (label: string): boolean =>
 const ownClassOf = (name: string): string =>
   name.includes('__') ? name.slice(0, name.indexOf('__')) : name.replace(/\..*$/s, '');
 
+const isHint = (name: string): boolean => HINTS.some((hint) => hint === meaningOf(name));
+
+const isDefinite = (name: string): boolean => expectedOf(name) !== undefined && !isHint(name);
+
 /**
  * `port_scan__ndpi__synscan.pcap.gz` has the class `port_scan`. A file without `__` takes the class
- * of the nearest folder named after one, as in `port_scan/1.pcap`, or else its own base name.
+ * of the nearest folder named after one, as in `port_scan/1.pcap`, or else its own base name. A hint
+ * yields to a folder above it, as in `port_scan/syn/1.pcap`. `root` is the name of the evaluated folder.
  */
-export const classOf = (file: string): string => {
-  const [name = file, ...folders] = file.split('/').reverse();
-  if (name.includes('__')) return ownClassOf(name);
-  return folders.map(ownClassOf).find(isKnown) ?? ownClassOf(name);
+export const classOf = (file: string, root = ''): string => {
+  const [name = file, ...above] = file.split('/').reverse();
+  const [own, folders] = [ownClassOf(name), above.map(ownClassOf)];
+  if (name.includes('__')) return own;
+  const nearest = folders.find(isKnown) ?? own;
+  // A data set is often named after its attacks, and has benign captures too.
+  if (/^benign/i.test(own) && expectedOf(nearest)?.length) return own;
+  if (isKnown(nearest) && !isHint(nearest)) return nearest;
+  return [...folders, ownClassOf(root)].find(isDefinite) ?? nearest;
 };

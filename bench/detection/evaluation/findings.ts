@@ -1,10 +1,11 @@
 /** The result of evaluating a folder: the figures, and the warnings needed to interpret them. */
+import path from 'node:path';
 import { byName } from '#actors/telemetry/files.ts';
 import { plain } from '#proto/text.ts';
 import { isKnown } from './classes.ts';
 import type { Say } from './folder.ts';
 import { type Judging, runsIn } from './run.ts';
-import { type FileRun, type Report, reportOf } from './score.ts';
+import { type Report, type Score, scoreOf, summaryOf } from './score.ts';
 
 export type Findings = {
   readonly report: Report;
@@ -25,9 +26,13 @@ const listed = (names: readonly string[]): string =>
     ? names.join(', ')
     : `${names.slice(0, NAMES_SHOWN - 1).join(', ')} ... ${names.at(-1)} (${names.length} in all)`;
 
+/** The name of the folder that was given, or of the one that holds the single file that was given. */
+const rootOf = (given: string, file: string): string =>
+  path.basename(path.resolve(given, path.basename(given) === file ? '..' : '.'));
+
 /** Each note and join is also given to `say`, as soon as it is known. */
 export const findingsIn = async (folder: string, say: Say, input: Judging): Promise<Findings> => {
-  const [runs, joins, notes]: [FileRun[], string[], string[]] = [[], [], []];
+  const [scores, joins, notes]: [Score[], string[], string[]] = [[], [], []];
   const keepingIn = (lines: string[]) => (text: string) => {
     const line = plain(text, LINE_MAX);
     lines.push(line);
@@ -41,11 +46,11 @@ export const findingsIn = async (folder: string, say: Say, input: Judging): Prom
       failed += 1;
       continue;
     }
-    runs.push({ file, run });
+    scores.push(scoreOf({ file, root: rootOf(folder, file), run }));
     if (joined.length > 0)
       join(`judged as the pieces of one recording: ${listed([file, ...joined])}`);
   }
-  const report = reportOf(runs.sort((a, b) => byName(a.file, b.file)));
+  const report = summaryOf(scores.sort((a, b) => byName(a.capture.file, b.capture.file)));
   const unknown = [...new Set(report.perClass.map((one) => one.class))]
     .filter((name) => !isKnown(name))
     .map((name) => `"${plain(name, 60)}"`);

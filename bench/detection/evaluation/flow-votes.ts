@@ -94,13 +94,13 @@ export const flowVotes = (): FlowVotes => {
 /** The TTL of an address's first policy. Flows up to this long after an incident count too. */
 const IN_FORCE_MS = defaultParameters.ttlLadderS[0]! * 1000;
 
+/** Whether the flow matches the addresses that the incident has, at its time. */
+export const isCovered = (flow: FlowVote, { source, target, fromMs, toMs }: Sighted): boolean =>
+  flow.fromMs <= toMs + IN_FORCE_MS &&
+  flow.toMs >= fromMs &&
+  (source === '' || source === flow.source) &&
+  (target === '' || target === flow.target);
+
 /** Whether an incident names the flow's source (and target, if it has one) at the flow's time. */
 export const isNamed = (flow: FlowVote, incidents: readonly Sighted[]): boolean =>
-  incidents.some(
-    ({ source, target, fromMs, toMs }) =>
-      source !== '' &&
-      source === flow.source &&
-      (target === '' || target === flow.target) &&
-      flow.fromMs <= toMs + IN_FORCE_MS &&
-      flow.toMs >= fromMs,
-  );
+  incidents.some((incident) => incident.source !== '' && isCovered(flow, incident));

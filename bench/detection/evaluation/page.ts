@@ -3,10 +3,10 @@ import { plain } from '#proto/text.ts';
 import { markdown } from '../../kit/markdown.ts';
 import { expectedOf } from './classes.ts';
 import type { Incident } from './incidents.ts';
-import { type Calibration, type CaptureFigures, isRight, type Report } from './score.ts';
+import { type Calibration, type CaptureFigures, figure, isRight, type Report } from './score.ts';
 
 export const percent = (share: number | null): string =>
-  share === null ? '-' : `${Number((100 * share).toFixed(1))} %`;
+  share === null ? '-' : `${Number((100 * figure(share, 3)).toPrecision(12))} %`;
 
 /** Limits a plot's rows, because a column mistaken for labels may have thousands of values. */
 export const PLOTTED_MAX = 100;

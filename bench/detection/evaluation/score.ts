@@ -1,6 +1,6 @@
 /** Computes the figures of a report from runs: rates per class, and confidence calibration. */
 import { classOf, type Expected, expectedOf, isPlaceholder } from './classes.ts';
-import { type FlowVote, isNamed } from './flow-votes.ts';
+import { type FlowVote, isCovered, isNamed } from './flow-votes.ts';
 import type { Incident, Sighted } from './incidents.ts';
 import type { Run } from './run.ts';
 
@@ -44,66 +44,93 @@ export type Report = {
   readonly calibration: readonly Calibration[];
 };
 
-export type FileRun = { readonly file: string; readonly run: Run };
+export type FileRun = {
+  readonly file: string;
+  /** The name of the evaluated folder, which may give the file its class. */
+  readonly root?: string;
+  readonly run: Run;
+};
 
-type Subject = {
+/** The counts of one class in one file. */
+type Tally = {
   readonly class: string;
   readonly of: ClassFigures['of'];
-  readonly hit: boolean;
-  readonly wrong: boolean;
+  readonly n: number;
+  readonly hit: number;
+  readonly wrong: number;
   readonly abstained: number | undefined;
 };
 
-const figure = (value: number): number => Number(value.toFixed(4));
+/** Rounds to `digits` decimals, or to more where a share would otherwise read as none or all. */
+export const figure = (share: number, digits = 4): number => {
+  const rounded = Number(share.toFixed(digits));
+  return rounded !== share && Number.isInteger(rounded) ? figure(share, digits + 1) : rounded;
+};
 
 export const isRight = (expected: Expected, { threat }: Incident): boolean =>
   expected?.includes(threat) === true;
 
-const captureSubject = ({ file, run }: FileRun): Subject => {
-  const name = classOf(file);
+const captureTally = ({ file, root, run }: FileRun): Tally => {
+  const name = classOf(file, root);
   const expected = expectedOf(name);
   return {
-    ...{ class: name, of: 'captures', abstained: run.abstained },
-    hit: run.incidents.some((one) => isRight(expected, one)),
-    wrong: run.incidents.some((one) => !isRight(expected, one)),
+    ...{ class: name, of: 'captures', n: 1, abstained: run.abstained },
+    hit: Number(run.incidents.some((one) => isRight(expected, one))),
+    wrong: Number(run.incidents.some((one) => !isRight(expected, one))),
   };
 };
 
 /** Gives each flow's class. Rows with no label, or a placeholder, take the class of their file. */
-const classesOf = ({ file, run }: FileRun) => {
+const classesOf = ({ file, root, run }: FileRun) => {
   const labelled = (name: string) => ({ name, expected: expectedOf(name) });
-  const ofFile = labelled(classOf(file));
+  const ofFile = labelled(classOf(file, root));
   const classes = run.labels.map((label) => (isPlaceholder(label) ? ofFile : labelled(label)));
   return (flow: FlowVote) => classes[flow.label] ?? ofFile;
 };
 
-const flowSubjects = (one: FileRun): Subject[] => {
-  const classOfFlow = classesOf(one);
-  return one.run.flows.map((flow) => {
-    const { name, expected } = classOfFlow(flow);
-    const accused = flow.accused || isNamed(flow, one.run.incidents);
+/**
+ * An incident with many sources names only the victim. It counts for the victim's flows of that
+ * threat, and against its benign flows if there was no such attack.
+ */
+const flowTallies = (one: FileRun): Tally[] => {
+  const { flows, incidents } = one.run;
+  const verdictOn = verdictsOn(one);
+  const ofVictims = incidents.filter(({ source, target }) => source === '' && target !== '');
+  const groundless = ofVictims.filter((incident) => verdictOn(incident) === false);
+  return [...Map.groupBy(flows, classesOf(one))].map(([{ name, expected }, all]) => {
     const isAttack = expected !== undefined && expected.length > 0;
+    const counted = isAttack ? ofVictims.filter((it) => isRight(expected, it)) : groundless;
+    const { length: accused } = all.filter(
+      (flow) =>
+        flow.accused || isNamed(flow, incidents) || counted.some((it) => isCovered(flow, it)),
+    );
     return {
-      ...{ class: name, of: 'flows', abstained: flow.judged ? 0 : 1 },
-      hit: accused && isAttack,
-      wrong: accused && !isAttack,
+      ...{ class: name, of: 'flows', n: all.length },
+      abstained: all.filter(({ judged }) => !judged).length,
+      hit: isAttack ? accused : 0,
+      wrong: isAttack ? 0 : accused,
     };
   });
 };
 
-const mean = (values: readonly number[]): number =>
-  figure(values.reduce((sum, value) => sum + value, 0) / values.length);
+const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
 
-const classFigures = (subjects: readonly Subject[]): ClassFigures[] =>
-  [...Map.groupBy(subjects, (one) => `${one.of} ${one.class}`).values()].map((all) => {
+const mean = (values: readonly number[]): number => figure(sum(values) / values.length);
+
+const shareOf = (all: readonly Tally[], part: 'hit' | 'wrong' | 'abstained'): number | null => {
+  const of = sum(all.map((one) => (one[part] === undefined ? 0 : one.n)));
+  return of === 0 ? null : figure(sum(all.map((one) => one[part] ?? 0)) / of);
+};
+
+const classFigures = (tallies: readonly Tally[]): ClassFigures[] =>
+  [...Map.groupBy(tallies, (one) => `${one.of} ${one.class}`).values()].map((all) => {
     const { class: name, of } = all[0]!;
     const expected = expectedOf(name);
-    const abstained = all.flatMap((one) => one.abstained ?? []);
     return {
-      ...{ class: name, of, n: all.length },
-      tpr: expected?.length ? mean(all.map(({ hit }) => Number(hit))) : null,
-      fpr: expected === undefined ? null : mean(all.map(({ wrong }) => Number(wrong))),
-      abstain: abstained.length === 0 ? null : mean(abstained),
+      ...{ class: name, of, n: sum(all.map(({ n }) => n)) },
+      tpr: expected?.length ? shareOf(all, 'hit') : null,
+      fpr: expected === undefined ? null : shareOf(all, 'wrong'),
+      abstain: shareOf(all, 'abstained'),
     };
   });
 
@@ -114,7 +141,7 @@ const classFigures = (subjects: readonly Subject[]): ClassFigures[] =>
 const verdictsOn = (one: FileRun): ((incident: Sighted) => boolean | undefined) => {
   const { flows } = one.run;
   if (flows.length === 0) {
-    const expected = expectedOf(classOf(one.file));
+    const expected = expectedOf(classOf(one.file, one.root));
     return (incident) => (expected === undefined ? undefined : isRight(expected, incident));
   }
   const classOfFlow = classesOf(one);
@@ -161,13 +188,31 @@ const outcomesOf = (one: FileRun): Outcome[] => {
 
 const shown = ({ fromMs: _, toMs: __, alertUs: ___, ...incident }: Sighted): Incident => incident;
 
-export const reportOf = (runs: readonly FileRun[]): Report => ({
-  captures: runs.map(({ file, run }) => ({
-    ...{ file, class: classOf(file), hours: Number(run.hours.toFixed(6)) },
-    incidents: run.incidents.map(shown),
-  })),
-  perClass: classFigures(
-    runs.flatMap((one) => (one.run.flows.length > 0 ? flowSubjects(one) : [captureSubject(one)])),
-  ).toSorted((a, b) => (a.class < b.class ? -1 : 1)),
-  calibration: calibrationOf(runs.flatMap(outcomesOf)),
+/** What a report needs of one file. It has no flows, because those of a whole data set do not fit into memory. */
+export type Score = {
+  readonly capture: CaptureFigures;
+  readonly tallies: readonly Tally[];
+  readonly outcomes: readonly Outcome[];
+};
+
+export const scoreOf = (one: FileRun): Score => {
+  const { file, root, run } = one;
+  return {
+    capture: {
+      ...{ file, class: classOf(file, root), hours: Number(run.hours.toFixed(6)) },
+      incidents: run.incidents.map(shown),
+    },
+    tallies: run.flows.length > 0 ? flowTallies(one) : [captureTally(one)],
+    outcomes: outcomesOf(one),
+  };
+};
+
+export const summaryOf = (scores: readonly Score[]): Report => ({
+  captures: scores.map(({ capture }) => capture),
+  perClass: classFigures(scores.flatMap(({ tallies }) => tallies)).toSorted((a, b) =>
+    a.class < b.class ? -1 : 1,
+  ),
+  calibration: calibrationOf(scores.flatMap(({ outcomes }) => outcomes)),
 });
+
+export const reportOf = (runs: readonly FileRun[]): Report => summaryOf(runs.map(scoreOf));
