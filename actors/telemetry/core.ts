@@ -8,6 +8,7 @@ import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { TelemetryConfig } from './config.ts';
 import type { telemetry } from './protocol.ts';
 import { isStream } from './recording.ts';
+import { isLong, type Silence, silenceAfter, TICK_MS, untilUsOf } from './silence.ts';
 
 /** What io read: packets, or rows of a flow table. */
 export type SourceBatch =
@@ -44,6 +45,8 @@ export type Self =
       /** `fileEnd` marks the last batch of a file, and `end` the last batch of the source. */
       readonly fileEnd: boolean;
       readonly end: boolean;
+      /** See `Step`. */
+      readonly isCaughtUp?: boolean | undefined;
     }
   /** The position at the end of a file has been saved. */
   | { readonly kind: 'settled'; readonly epoch: number; readonly more: boolean }
@@ -51,6 +54,7 @@ export type Self =
   | { readonly kind: 'useless'; readonly text: string }
   | { readonly kind: 'resumeDue' }
   | { readonly kind: 'stallDue' }
+  | { readonly kind: 'silenceDue' }
   /** During shutdown, the wait for batches in flight has timed out. */
   | { readonly kind: 'endDue' };
 
@@ -58,7 +62,7 @@ export type Commands = {
   begin: Record<never, never>;
   next: { readonly epoch: number };
   settle: { readonly epoch: number };
-  /** For streams: all batches up to `seq` have been analysed, and their results are durable. */
+  /** For streams: the first `seq` batches that were read have been analysed, and their results are durable. */
   judged: { readonly epoch: number; readonly seq: number };
 };
 
@@ -87,6 +91,11 @@ export type State = {
   /** The actor is shutting down: it reads nothing more and waits for the batches in flight. */
   isEnding: boolean;
   progressAtMs: number;
+  /** The time since the last record, while it may have to be announced. */
+  silence: Silence | undefined;
+  /** The empty batches of rows that have announced a silence in this epoch. The position of a stream must not count them. */
+  silences: number;
+  isCaughtUp: boolean;
 };
 
 const idle = (config: TelemetryConfig): State => ({
@@ -102,12 +111,16 @@ const idle = (config: TelemetryConfig): State => ({
   isBeginning: false,
   isEnding: false,
   progressAtMs: 0,
+  silence: undefined,
+  silences: 0,
+  isCaughtUp: false,
 });
 
 const begin = (state: State, fx: Fx): void => {
   fx.cancel('resume');
   // Batches still in flight belong to the previous epoch.
   state.epoch = 0;
+  state.silence = undefined;
   state.inFlight.length = 0;
   if (state.isBeginning || state.isEnding) return;
   state.isBeginning = true;
@@ -147,6 +160,7 @@ const onBegan = (state: State, message: Extract<Self, { kind: 'began' }>, fx: Fx
   state.isRecorded = message.isRecorded;
   fx.signal({ kind: 'fact', name: 'source', value: message.capture });
   state.seq = 0;
+  state.silences = 0;
   state.processedSeq = 0;
   state.inFlight.length = 0;
   state.isReading = false;
@@ -156,12 +170,41 @@ const onBegan = (state: State, message: Extract<Self, { kind: 'began' }>, fx: Fx
   else readOn(state, fx);
 };
 
+const NO_BYTES = NO_PACKETS.packets;
+const NO_ROWS = { shape: 'rows', count: 0, vectors: NO_BYTES, columns: NO_BYTES } as const;
+
+const tickLater = ({ silence }: State, fx: Fx): void => {
+  if (silence !== undefined) fx.after(TICK_MS, { kind: 'silenceDue' }, 'silence');
+};
+
+/** Flows need one announcement, which closes the windows. A pipe needs more, so that its open flows time out. */
+const onSilenceDue = (state: State, fx: Fx): void => {
+  const { silence, config } = state;
+  if (silence === undefined || state.fileEnded || state.isEnding) return;
+  tickLater(state, fx);
+  // While batches are in flight, the source may not have been asked for more.
+  if (state.inFlight.length > 0) return;
+  silence.lastedMs += TICK_MS;
+  if (!isLong(silence, config)) return;
+  const silentUntilUs = untilUsOf(silence, config);
+  if (silentUntilUs === undefined) {
+    state.silence = undefined;
+    state.silences += 1;
+    handOut(state, NO_ROWS, true, false, fx);
+  } else if (state.isCaughtUp) handOut(state, { ...NO_PACKETS, silentUntilUs }, false, false, fx);
+};
+
 const onRead = (state: State, message: Extract<Self, { kind: 'read' }>, fx: Fx): void => {
   if (message.epoch !== state.epoch) return;
   state.isReading = false;
   state.fileEnded = message.fileEnd;
   if (message.batch.count > 0 || message.fileEnd || 'silentUntilUs' in message.batch) {
     handOut(state, message.batch, message.fileEnd, message.end, fx);
+  }
+  state.isCaughtUp = message.isCaughtUp === true;
+  if (message.batch.count > 0 && !state.isRecorded) {
+    state.silence = silenceAfter(state.config, message.batch);
+    tickLater(state, fx);
   }
   readOn(state, fx);
 };
@@ -176,7 +219,8 @@ const settle = (state: State, fx: Fx, atMs: number): void => {
     judgedSeq = seq;
   }
   if (judgedSeq === 0) return;
-  if (isStream(state.config.source)) fx.io('judged', { epoch: state.epoch, seq: judgedSeq });
+  if (isStream(state.config.source))
+    fx.io('judged', { epoch: state.epoch, seq: judgedSeq - state.silences });
   state.progressAtMs = atMs;
   fx.gauge('batches_in_flight', state.inFlight.length);
   if (state.fileEnded && state.inFlight.length === 0) fx.io('settle', { epoch: state.epoch });
@@ -240,6 +284,8 @@ export const core: Core<TelemetryConfig, State, Self, Commands> = {
         return fx.stop('normal');
       case 'useless':
         return fx.signal({ kind: 'failed', text: message.text });
+      case 'silenceDue':
+        return onSilenceDue(state, fx);
       case 'stallDue':
         return onStall(state, fx, atMs);
       default:

@@ -16,9 +16,8 @@ import {
   newMemory,
 } from './reader.ts';
 
-const batchOf = ({ count, bytes }: Batch): SourceBatch => ({
-  ...{ shape: 'packets', count, packets: bytes },
-});
+const batchOf = (batch: Batch | undefined): SourceBatch =>
+  batch === undefined ? NO_PACKETS : { shape: 'packets', count: batch.count, packets: batch.bytes };
 
 /** Summarises how many packets were read and why some were skipped. */
 const accountOf = (counts: CaptureCounts): Account => {
@@ -131,6 +130,9 @@ const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to
   to.log('info', 'capture read', { file: file.name, packets, notIp, malformed });
 };
 
+/** A pipe whose packets are never this close to the present carries a recording, whose results must not depend on its writer's pauses. */
+const PRESENT_US = 60e6;
+
 export async function* captureSteps(
   file: SourceFile,
   opened: OpenFile,
@@ -157,6 +159,7 @@ export async function* captureSteps(
   );
   const count = counting(reader.counts, report);
   const watch = watchingFlaws(file.path, reader.counts, report);
+  let isLive = false;
   let head = new Uint8Array(0);
   for await (const chunk of opened.chunks()) {
     if (head.length < FOREIGN_BYTES) {
@@ -167,8 +170,11 @@ export async function* captureSteps(
     if (chunk !== DUE) continue;
     count();
     watch();
-    const begun = reader.end().batch;
-    if (begun !== undefined) yield { batch: batchOf(begun), fileEnd: false };
+    const { batch, truncated } = reader.end();
+    isLive ||= Math.abs(Date.now() * 1e3 - reader.lastUs()) < PRESENT_US;
+    // A writer that stops within a record has more in its buffer, as tcpdump has without -U.
+    const isCaughtUp = isLive && !truncated;
+    if (batch !== undefined || isLive) yield { batch: batchOf(batch), fileEnd: false, isCaughtUp };
   }
   const { batch, truncated } = reader.end();
   const damage = damageOf(reader, opened, truncated);
@@ -178,6 +184,5 @@ export async function* captureSteps(
   const account = { ...accountOf(reader.counts), fault: fault && `${file.path} ${fault}` };
   count();
   sayCounts(file, reader.counts, account, report);
-  const last = batch === undefined ? NO_PACKETS : batchOf(batch);
-  yield { batch: last, fileEnd: true, account, lastUs: reader.lastUs(), memory };
+  yield { batch: batchOf(batch), fileEnd: true, account, lastUs: reader.lastUs(), memory };
 }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/telemetry/config.ts';
 import { type Commands, core, type Self, type SourceBatch } from '#actors/telemetry/core.ts';
+import { PACKET, recordsOf } from '#proto/flow-batch.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
 
 const packets = (count: number): SourceBatch => ({
@@ -188,4 +189,86 @@ test('an empty batch is passed on only if it announces a silence', () => {
   expect(told(send({ kind: 'read', epoch: 7, batch, fileEnd: false, end: false }))).toMatchObject([
     { count: 0, silentUntilUs: 5, flush: false },
   ]);
+});
+
+const BYTES = new Uint8Array(0);
+const ROW: SourceBatch = { shape: 'rows', count: 1, vectors: BYTES, columns: BYTES };
+
+/** A source whose timer fires only if it has been set. */
+const watched = (source: object, isRecorded = false) => {
+  const { send } = started({ source, batchDelayMs: 1_000 });
+  send({ ...BEGAN, isRecorded });
+  let isSet = false;
+  const step = (message: Self): unknown[] => {
+    const effects = send(message);
+    isSet ||= effects.some(({ effect }) => effect === 'after');
+    return told(effects);
+  };
+  const tick = (): unknown[] => {
+    if (!isSet) return [];
+    isSet = false;
+    return step({ kind: 'silenceDue' });
+  };
+  return {
+    give: (batch: SourceBatch, isCaughtUp = false) =>
+      step({ kind: 'read', epoch: 7, batch, fileEnd: false, end: false, isCaughtUp }),
+    pass: (seq: number) => send({ kind: 'passed', epoch: 7, seq, lastSeq: 0 }),
+    wait: (seconds: number) => Array.from({ length: seconds }, tick).flat(),
+  };
+};
+
+const LOG = { kind: 'zeek', path: 'conn.log' };
+
+test.each([
+  [{ kind: 'netflow' }, 6],
+  [LOG, 6],
+  [{ kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' }, 6],
+  [{ kind: 'postgres', url: 'postgres://reader@127.0.0.1/lab', table: 'flows' }, 10],
+])('a silence of %j closes the windows once', (source, seconds) => {
+  const { give, pass, wait } = watched(source);
+  for (const seq of [1, 2]) {
+    give(ROW);
+    expect(wait(60)).toEqual([]);
+    pass(seq);
+    expect(wait(seconds - 1)).toEqual([]);
+  }
+  expect(wait(1)).toMatchObject([{ kind: 'rows', count: 0, flush: true, end: false }]);
+  pass(3);
+  expect(wait(60)).toEqual([]);
+});
+
+test('a silence saves the position of a stream, and does not move it', () => {
+  const { give, pass, wait } = watched(LOG);
+  give(ROW);
+  pass(1);
+  wait(6);
+  give(ROW);
+  expect([pass(2)[0], pass(3)[0]]).toMatchObject(
+    [1, 2].map((seq) => ({ command: 'judged', argument: { seq } })),
+  );
+});
+
+test.each([
+  [{ ...LOG, follow: false }, true],
+  [{ kind: 'flows', path: '-' }, false],
+])('a pause of %j is no silence', (source, isRecorded) => {
+  const { give, pass, wait } = watched(source, isRecorded);
+  give(ROW);
+  pass(1);
+  expect(wait(60)).toEqual([]);
+});
+
+test('the time of a silent pipe runs on from its last packet, unless its writer holds packets back', () => {
+  const { give, pass, wait } = watched({ kind: 'pcap', path: '-' });
+  const bytes = new Uint8Array(PACKET.size);
+  PACKET.set.timeUs(recordsOf(bytes), 0, 100e6);
+  give({ shape: 'packets', count: 1, packets: bytes }, true);
+  pass(1);
+  expect(wait(6)).toMatchObject([{ silentUntilUs: 103e6, flush: false }]);
+  pass(2);
+  give(packets(0), true);
+  expect(wait(1)).toMatchObject([{ silentUntilUs: 104e6 }]);
+  pass(3);
+  give(packets(0), false);
+  expect(wait(60)).toEqual([]);
 });
