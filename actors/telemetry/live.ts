@@ -3,7 +3,7 @@ import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
 import { FRAME_BYTES_MAX, openPacketSocket, type PacketSocket } from '#native/packet-socket.ts';
 import { counting, watchingFlaws } from './capture/file-reading.ts';
 import { newFrame } from './capture/framing.ts';
-import { type CaptureReader, captureReader } from './capture/reader.ts';
+import { type CaptureReader, captureReader, newMemory } from './capture/reader.ts';
 import type { LiveConfig, TelemetryConfig } from './config.ts';
 import { NO_PACKETS } from './core.ts';
 import type { Reading, Reporter, Step } from './step.ts';
@@ -61,7 +61,7 @@ export const liveReading = (
   socket: PacketSocket = openPacketSocket(source.interface, source),
 ): Reading => {
   const malformed = (): void => report.emit('packets_malformed', 1);
-  const reader = captureReader(0, config.batchMax, malformed, source.tunnelsFrom);
+  const reader = captureReader(0, config.batchMax, malformed, newMemory(source.tunnelsFrom));
   const buffer = new Uint8Array(FRAME_BYTES_MAX);
   const frame = { ...newFrame(), view: new DataView(buffer.buffer) };
   frame.link = socket.link;

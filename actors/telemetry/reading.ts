@@ -2,7 +2,7 @@
 import { pause } from '#native/pause.ts';
 import { isShortage } from '#native/shortage.ts';
 import { captureSteps } from './capture/file-reading.ts';
-import type { Memory } from './capture/reader.ts';
+import { type Memory, newMemory } from './capture/reader.ts';
 import type { SyntheticConfig, TelemetryConfig } from './config.ts';
 import { NO_PACKETS } from './core.ts';
 import { type OpenFile, openBytes, type SourceFile, waitingFor } from './files.ts';
@@ -66,7 +66,14 @@ export const fileReading = (
   };
   const steps =
     source.kind === 'pcap'
-      ? captureSteps(file, opened, fileIndex, batchMax, source.tunnelsFrom, whileOpen, memory)
+      ? captureSteps(
+          file,
+          opened,
+          fileIndex,
+          batchMax,
+          memory ?? newMemory(source.tunnelsFrom),
+          whileOpen,
+        )
       : tableSteps(file, opened, fileIndex, batchMax, labels, source.dates, whileOpen);
   return {
     next: async () => {

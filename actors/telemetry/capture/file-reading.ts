@@ -13,7 +13,6 @@ import {
   type CaptureReader,
   captureReader,
   type Memory,
-  newMemory,
 } from './reader.ts';
 
 const batchOf = (batch: Batch | undefined): SourceBatch =>
@@ -138,9 +137,8 @@ export async function* captureSteps(
   opened: OpenFile,
   fileIndex: number,
   batchMax: number,
-  tunnelsFrom: readonly string[],
+  memory: Memory,
   report: Reporter,
-  memory: Memory = newMemory(tunnelsFrom),
 ): AsyncGenerator<Step, void, void> {
   // Each file has its own account.
   memory.tunnels.closed = 0;
@@ -154,7 +152,6 @@ export async function* captureSteps(
       const fields = { file: file.name, packet: number, malformed };
       report.log('warn', 'malformed packet skipped', fields);
     },
-    tunnelsFrom,
     memory,
   );
   const count = counting(reader.counts, report);

@@ -114,8 +114,7 @@ export const captureReader = (
   fileIndex: number,
   batchMax: number,
   onMalformed: (packet: Malformed) => void = () => undefined,
-  tunnelsFrom: readonly string[] = [],
-  memory: Memory = newMemory(tunnelsFrom),
+  memory: Memory = newMemory([]),
 ): CaptureReader => {
   const frames = framing();
   const frame = newFrame();

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { captureReader } from '#actors/telemetry/capture/reader.ts';
+import { captureReader, newMemory } from '#actors/telemetry/capture/reader.ts';
 import { PACKET, recordsOf } from '#proto/flow-batch.ts';
 import { formatIp } from '#proto/ip.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -29,7 +29,7 @@ const segment = tcp({ from: 53_000, to: 443, flags: 'PA', payload: 30 });
 const DATAGRAMS = [ip4(...FOUR, 6, segment), ip6(...SIX, 6, segment)];
 
 const read = (bytes: Uint8Array, tunnelsFrom: readonly string[] = []) => {
-  const reader = captureReader(0, BATCH, undefined, tunnelsFrom);
+  const reader = captureReader(0, BATCH, undefined, newMemory(tunnelsFrom));
   const batches = reader.push(bytes);
   const { batch } = reader.end();
   const packets = [...batches, ...(batch === undefined ? [] : [batch])].flatMap((one) => {

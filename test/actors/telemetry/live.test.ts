@@ -2,6 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { captureSteps } from '#actors/telemetry/capture/file-reading.ts';
+import { newMemory } from '#actors/telemetry/capture/reader.ts';
 import { config, type LiveConfig } from '#actors/telemetry/config.ts';
 import { liveReading } from '#actors/telemetry/live.ts';
 import { DUE } from '#actors/telemetry/pipe-delay.ts';
@@ -77,7 +78,7 @@ test('a pipe is counted and warned of while it runs, and no packet is counted tw
   const pipe = { name: '-', path: '-', bytes: 0, modifiedMs: 0, isPipe: true };
   const opened = { chunks, fault: vi.fn(), error: vi.fn(), close: vi.fn() };
   const report = { emit: vi.fn(), log: vi.fn() };
-  for await (const _ of captureSteps(pipe, opened, 0, BATCH, [], report)) {
+  for await (const _ of captureSteps(pipe, opened, 0, BATCH, newMemory([]), report)) {
     const counted = report.emit.mock.calls.filter(([, value]) => value > 0);
     expect(counted.flat()).toEqual(['packets_read', 2, 'packets_not_ip', 1]);
     expect(report.log).toHaveBeenCalledWith('warn', expect.stringContaining('tunnelsFrom'));
@@ -95,7 +96,10 @@ test.each([
   };
   const pipe = { name: '-', path: '-', bytes: 0, modifiedMs: 0, isPipe: true };
   const opened = { chunks, fault: vi.fn(), error: vi.fn(), close: vi.fn() };
-  const steps = captureSteps(pipe, opened, 0, BATCH, [], { emit: vi.fn(), log: vi.fn() });
+  const steps = captureSteps(pipe, opened, 0, BATCH, newMemory([]), {
+    emit: vi.fn(),
+    log: vi.fn(),
+  });
   expect((await Array.fromAsync(steps)).some((step) => step.isCaughtUp)).toBe(isCaughtUp);
 });
 
