@@ -40,6 +40,15 @@ const positionStore = (dataDir: string) => {
   };
 };
 
+const storedPosition = (dataDir: string): Position | undefined => {
+  const store = positionStore(dataDir);
+  try {
+    return store.load();
+  } finally {
+    store.close();
+  }
+};
+
 const isOfFiles = (source: SourceConfig): source is FileSource =>
   source.kind === 'pcap' || source.kind === 'flows';
 
@@ -95,12 +104,18 @@ const deliveringTo =
       throw new Error('the mailbox of telemetry is full of its own batches');
   };
 
-export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
+/** The store that stays open comes last, because nobody closes an adapter whose start has failed. */
+const openSource = async (config: TelemetryConfig, port: IoPort<Self>) => {
   const { source } = config;
-  const found = isOfFiles(source) ? filesOf(source, port) : [];
-  const store = positionStore(port.dataDir);
-  const files = finishedFirst(store.load(), nameOf(source), found, RUN);
+  const files = isOfFiles(source)
+    ? finishedFirst(storedPosition(port.dataDir), nameOf(source), filesOf(source, port), RUN)
+    : [];
   const open = await openerOf(config, files, port);
+  return { source, files, open, store: positionStore(port.dataDir) };
+};
+
+export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
+  const { source, files, open, store } = await openSource(config, port);
   let position: Position | undefined;
   let reading: Reading = noReading();
   /** The latest step of the current reading. At the end of a segment, it holds the position reached. */
@@ -158,10 +173,13 @@ export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
       },
     },
     close: async () => {
-      progress.save();
-      await reading.close();
-      reading.abandon?.();
-      store.close();
+      try {
+        progress.save();
+      } finally {
+        store.close();
+        await reading.close();
+        reading.abandon?.();
+      }
     },
   };
 };
