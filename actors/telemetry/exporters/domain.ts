@@ -62,6 +62,8 @@ export type Domain = {
   readonly sequence: Sequence;
   /** Sampling rates (one packet in N) by sampler id. The key 0 stands for a sampler without an id. */
   readonly samplings: Map<number, number>;
+  /** The rates that were announced for interfaces without a sampler id, and the highest of them. */
+  interfaces?: { readonly rates: Map<number, number>; readonly highest: number } | undefined;
   /** The sampler that was announced last, the time of that, and whether it seems to be the only one in use. */
   announced:
     | { readonly sampler: number; readonly atUs: number; readonly isOnly: boolean }

@@ -63,6 +63,9 @@ export const N = {
   direction: 41,
   /** One packet in this many is sampled. Unlike `samplingInterval`, it includes the skipped packets. */
   samplingRate: 42,
+  /** The interfaces by which a flow came and left, or the one that an option describes. */
+  ingress: 43,
+  egress: 44,
 } as const;
 const NUMBERS = Object.keys(N).length;
 
@@ -213,8 +216,10 @@ const ELEMENTS: ReadonlyMap<number, Element> = new Map([
   [6, number(N.flags)],
   [7, alternative(N.sourcePort)],
   [8, address4(N.source4)],
+  [10, number(N.ingress)],
   [11, alternative(N.destinationPort)],
   [12, address4(N.destination4)],
+  [14, number(N.egress)],
   [21, number(N.lastUptime)],
   [22, number(N.firstUptime)],
   [23, number(N.otherBytes)],

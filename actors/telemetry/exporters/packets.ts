@@ -14,8 +14,6 @@ import {
   newDomains,
   noteRate,
   type Sender,
-  samplingOf,
-  setSampling,
   takeUnread,
 } from './domain.ts';
 import { type Cells, chooseFamily, hasBothEnds, N, newCells, translate } from './elements.ts';
@@ -24,7 +22,7 @@ import * as leftOut from './left-out.ts';
 import { clockOf, hasGoneWrong, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Said, swapped, type Way } from './record.ts';
 import { noteStart } from './restart.ts';
-import { samplingIn } from './sampling.ts';
+import { learnRate, rateOf } from './sampling.ts';
 import { unscaled } from './scaled-counts.ts';
 import { noteNumber, takeLost } from './sequence.ts';
 import { datagramOf, type SampleReader, sampleReader } from './sflow.ts';
@@ -77,8 +75,7 @@ const wayOf = (packets: number, bytes: number, flags: number): Way | undefined =
 };
 
 const optionsFrom = ({ domain, clock, cells: { numbers } }: Message): void => {
-  const every = samplingIn(numbers);
-  if (every !== undefined) setSampling(domain, said(numbers[N.sampler]) ?? 0, every, clock.sentUs);
+  learnRate(domain, numbers, clock.sentUs);
   domain.bootUs = said(numbers[N.bootUs]) ?? domain.bootUs;
   domain.direction = said(numbers[N.direction]) ?? domain.direction;
 };
@@ -145,7 +142,7 @@ const flowFrom = (message: Message, { isOfUlogd, isSorted }: Template): void => 
       firstUs: times.firstUs,
       lastUs: times.lastUs,
       isTimeUnknown: times.isTimeUnknown,
-      sampling: samplingIn(numbers) ?? samplingOf(domain, said(numbers[N.sampler])),
+      sampling: rateOf(domain, numbers),
       forward,
       backward: isTurned ? there : back,
     },

@@ -35,6 +35,7 @@ export const noteStart = (
   }
   domain.sequence.last = undefined;
   domain.samplings.clear();
+  domain.interfaces = undefined;
   domain.announced = undefined;
   domain.bootUs = undefined;
   domain.direction = undefined;

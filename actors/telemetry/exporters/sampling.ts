@@ -1,11 +1,13 @@
 /** The ways in which an option or a record gives the sampling rate (RFC 3954, RFC 5477). */
+import { renew } from '#proto/bounded-map.ts';
+import { type Domain, samplingOf, setSampling } from './domain.ts';
 import { N } from './elements.ts';
 
 const ifPossible = (every: number): number | undefined =>
   every >= 1 && Number.isFinite(every) ? every : undefined;
 
 /** Returns undefined if the record gives no rate. A template may have the fields of several methods, with the unused ones at 0. */
-export const samplingIn = (numbers: Float64Array): number | undefined => {
+const samplingIn = (numbers: Float64Array): number | undefined => {
   const interval = numbers[N.samplingInterval]!;
   return (
     ifPossible(numbers[N.samplingPopulation]! / numbers[N.samplingSize]!) ??
@@ -14,4 +16,35 @@ export const samplingIn = (numbers: Float64Array): number | undefined => {
     ifPossible(numbers[N.samplingRate]!) ??
     ifPossible(interval)
   );
+};
+
+const INTERFACES_MAX = 256;
+
+/** Keeps the rate that an options record gives, if any. */
+export const learnRate = (domain: Domain, numbers: Float64Array, atUs: number): void => {
+  const every = samplingIn(numbers);
+  if (every === undefined) return;
+  const [sampler, link] = [numbers[N.sampler] || 0, numbers[N.ingress] || numbers[N.egress]];
+  if (sampler !== 0 || !link) return setSampling(domain, sampler, every, atUs);
+  const rates = domain.interfaces?.rates ?? new Map<number, number>();
+  renew(rates, link, every, INTERFACES_MAX);
+  domain.interfaces = { rates, highest: Math.max(...rates.values()) };
+};
+
+/**
+ * Returns the rate of a flow. In doubt it is the higher one, because samples must not pass for complete flows. Both interfaces count,
+ * because the answers come in where the flow has left, and it would look unanswered if they are sampled there.
+ */
+export const rateOf = (domain: Domain, numbers: Float64Array): number => {
+  const own = samplingIn(numbers);
+  if (own !== undefined) return own;
+  const sampler = numbers[N.sampler]!;
+  const common = samplingOf(domain, Number.isNaN(sampler) ? undefined : sampler);
+  if (domain.interfaces === undefined || sampler > 0) return common;
+  const { rates, highest } = domain.interfaces;
+  const unknown = Math.max(common, highest);
+  const [ingress, egress] = [numbers[N.ingress]!, numbers[N.egress]!];
+  // Interface 0 stands for the router itself, or for a packet that it has dropped.
+  const [from, to] = [ingress === 0 ? egress : ingress, egress === 0 ? ingress : egress];
+  return Math.max(rates.get(from) ?? unknown, rates.get(to) ?? unknown);
 };

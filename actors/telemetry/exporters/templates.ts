@@ -66,9 +66,20 @@ const fieldsAt = (view: DataView, at: number, end: number, count: number, isIpfi
   return bytesMin === 0 ? undefined : { fields, ids, bytesMin, next };
 };
 
-/** NetFlow v9 scope fields (system, interface ...) have their own numbering, so they must not be read as elements. */
-const withoutScopes = (fields: readonly Field[], scopes: number): readonly Field[] =>
-  fields.map((field, index) => (index < scopes ? { ...field, element: undefined } : field));
+const INTERFACE_SCOPE = 2;
+const INGRESS = elementOf(10, 0);
+
+/** NetFlow v9 scope fields (system, interface ...) have their own numbering, and only the interface is needed. */
+const withScopes = (
+  fields: readonly Field[],
+  ids: readonly number[],
+  scopes: number,
+): readonly Field[] =>
+  fields.map((field, index) =>
+    index < scopes
+      ? { ...field, element: ids[index] === INTERFACE_SCOPE ? INGRESS : undefined }
+      : field,
+  );
 
 /** Merges adjacent unused fields so that they are skipped in one step, unless one has a variable length. */
 const compacted = (fields: readonly Field[]): readonly Field[] => {
@@ -143,7 +154,7 @@ export const learnTemplates = (
       isSound = false;
       continue;
     }
-    const fields = compacted(withoutScopes(found.fields, head.scopes));
+    const fields = compacted(withScopes(found.fields, found.ids, head.scopes));
     const { bytesMin, ids } = found;
     const habits = { isOfUlogd: isOfUlogd(ids), isSorted: isSorted(ids) };
     remember(templates, head.id, { fields, bytesMin, isOptions, ...habits });

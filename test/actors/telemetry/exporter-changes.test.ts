@@ -3,8 +3,10 @@ import { expect, test } from 'vitest';
 import {
   data,
   type Field,
+  options9,
   optionsIpfix,
   packet5,
+  packet9,
   packetIpfix,
   set,
   template,
@@ -120,4 +122,28 @@ test('a rate that differs from flow to flow is not named for each', () => {
   const { send, said } = router();
   for (let k = 0; k < 300; k += 1) send(0, 2 * k, TEMPLATE, ...sampler(1, 900 + (k % 100)), FLOW);
   expect(said).toHaveLength(1);
+});
+
+const ROUTED: readonly Field[] = [...FIELDS, [10, 4], [14, 4]];
+const routed = (from: number, to: number): Uint8Array =>
+  data(257, ROUTED, ['198.18.1.12', '10.5.12.254', 12, 3_000, 17, 90_000, 95_000, from, to]);
+const RATES = [1_000, 100, 1, 1];
+
+test('a flow gets the higher rate of its two interfaces, until the router restarts', () => {
+  const { send, rates } = router();
+  const templates = [TEMPLATE, set(2, template(257, ROUTED))];
+  send(0, 900, ...templates, ...RATES.flatMap((rate, k) => option(10, [34, 4], [k + 1, rate])));
+  send(1, 904, routed(2, 3), routed(3, 2), routed(3, 4), routed(3, 0), routed(3, 9), FLOW);
+  send(120, 0, ...templates, routed(2, 3));
+  expect(rates()).toEqual([100, 100, 1, 1, 1_000, 1_000, 1]);
+});
+
+test('NetFlow v9 announces the rate of an interface by its scope', () => {
+  const { read, flows } = reader();
+  const scope: Field = [2, 4];
+  const options = RATES.map((rate, k) => data(300, [scope, [34, 4]], [k + 1, rate]));
+  const templates = [set(0, template(257, ROUTED)), options9(300, [scope], [[34, 4]])];
+  const head = { seconds: SECONDS, uptimeMs: 100_000 };
+  read(packet9(head, ...templates, ...options, routed(2, 3), routed(3, 4)));
+  expect(flows.map(({ sampling }) => sampling)).toEqual([100, 1]);
 });
