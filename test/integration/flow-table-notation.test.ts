@@ -112,6 +112,28 @@ describe.skipIf(!hasPostgres)(`an unusual table of flows ${NEEDS_POSTGRES}`, () 
     expect(durations).toEqual([0, 2e6, 4e6]);
   });
 
+  test.each([
+    ['no_addresses', 'ALTER TABLE $ DROP src_ip, DROP dst_ip', /has no addresses/],
+    ['no_flags', 'UPDATE $ SET syn_flag_cnt = 0, ack_flag_cnt = 0, psh_flag_cnt = 0', /a SYN/],
+    ['no_order', "UPDATE $ SET timestamp = timestamp - id * INTERVAL '1 minute'", /sort the/],
+    [
+      'new_cause',
+      'UPDATE $ SET protocol = NULL WHERE id < 9; UPDATE $ SET src_ip = NULL WHERE id = 9',
+      /src_ip is/,
+    ],
+  ])('a growing table is warned of once: %s', async (table, change, warning) => {
+    await fillFlowTable(server, table, 1_100);
+    await server.execute(change.replaceAll('$', table));
+    const reader = await telemetryReader(logFolder(), { kind: 'postgres', url: server.url, table });
+    let flows = 0;
+    await reader.read(({ batch }) => {
+      flows += batch.count;
+      return flows < 1_090 ? 'on' : 'stop';
+    });
+    await reader.adapter.close?.();
+    expect(reader.log.filter((line) => warning.test(line))).toHaveLength(1);
+  });
+
   /** Reads a table to its end. Returns the number of its flows, and why it was useless, if so. */
   const outcomeOf = async (table: string, folder = logFolder()) => {
     const source = { kind: 'postgres', url: server.url, table, pollMs: 0, segmentRows: 1_000 };

@@ -8,9 +8,7 @@ import { mistakenFor } from '../inspect.ts';
 import { DUE } from '../pipe-delay.ts';
 import { isSampled, type Reporter, type Step } from '../step.ts';
 import { straysIn } from '../stray-times.ts';
-import { lackOf } from './columns.ts';
-import { disorderIn, newDisorder, seeOrder } from './disorder.ts';
-import { flagLackIn, seeFlags } from './flagless.ts';
+import { flawsOf } from './flaws.ts';
 import { type FlowReader, flowReader } from './reader.ts';
 import type { LabelTable, RowBatch } from './rows.ts';
 import type { DateOrder } from './times.ts';
@@ -42,9 +40,6 @@ const sayEnd = (
   to: Reporter,
 ): void => {
   const { rows, malformed } = reader.counts;
-  const layout = reader.layout();
-  const lack = layout === undefined ? undefined : lackOf(layout.columns);
-  if (lack !== undefined) to.log('warn', `${file.path} ${lack}`);
   if (fault !== undefined) {
     to.emit('files_truncated', 1);
     const place =
@@ -75,17 +70,19 @@ export async function* tableSteps(
     report.log('warn', 'malformed row skipped', { file: file.name, row, why, malformed: count });
   };
   const reader = flowReader(fileIndex, batchMax, labels, malformed, dates);
-  const disorder = newDisorder();
-  const flags = { hasFlags: false, tcpRows: 0 };
-  const see = (rows: RowBatch): void => {
-    seeOrder(disorder, rows);
-    seeFlags(flags, rows);
+  const { see, say } = flawsOf(file.path, report);
+  let counted = 0;
+  const tell = (isEnd: boolean): void => {
+    report.emit('rows_read', reader.counts.rows - counted);
+    counted = reader.counts.rows;
+    say(reader.layout()?.columns, isEnd);
   };
   let head: Uint8Array | undefined;
   for await (const chunk of opened.chunks()) {
     head ??= chunk.slice(0, FOREIGN_BYTES);
     const batches = chunk === DUE ? reader.begun() : reader.push(chunk);
     for (const rows of batches) see(rows);
+    if (chunk === DUE) tell(false);
     for (const rows of batches) yield { batch: batchOf(rows), fileEnd: false };
     if (reader.fault() !== undefined) break;
   }
@@ -93,13 +90,10 @@ export async function* tableSteps(
   for (const rows of rest) see(rows);
   const last = rest.pop();
   for (const rows of rest) yield { batch: batchOf(rows), fileEnd: false };
-  const { rows } = reader.counts;
-  report.emit('rows_read', rows);
+  tell(true);
   const mistaken = reader.layout() === undefined && head && mistakenFor('flows', head);
   const fault = mistaken ? `it ${mistaken}` : (reader.fault() ?? opened.fault());
   const account = accountOf(reader, reasons, fault && `${file.path}: ${fault}`);
-  for (const flaw of [disorderIn(disorder), flagLackIn(flags)])
-    if (flaw !== undefined) report.log('warn', `${file.path}: ${flaw}`);
   sayEnd(file, reader, account, fault, report);
   yield { batch: last === undefined ? NO_PACKETS : batchOf(last), fileEnd: true, account };
 }

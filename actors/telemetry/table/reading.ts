@@ -6,8 +6,9 @@
 import { pause } from '#native/pause.ts';
 import { bytesOf } from '#proto/flow-batch.ts';
 import { ok } from '#proto/result.ts';
-import { type Account, countReason, mostOf, type Reasons } from '../account.ts';
+import { type Account, countReason, mostOf, onceAnHour, type Reasons } from '../account.ts';
 import type { PostgresConfig } from '../config.ts';
+import { type Flaws, flawsOf } from '../flows/flaws.ts';
 import { type LabelTable, type RowWriter, rowWriter } from '../flows/rows.ts';
 import { type Notation, type Survey, surveyOf, UNIT_ROWS } from '../flows/survey.ts';
 import type { TableMark } from '../position.ts';
@@ -25,6 +26,9 @@ type Segment = {
   readonly writer: RowWriter;
   readonly report: Reporter;
   readonly closed: AbortController;
+  readonly flaws: Flaws;
+  /** Whether a reason for leaving a row out is to be logged, however many rows were left out before. */
+  readonly isNews: (why: string) => boolean;
   mark: TableMark;
   /** Rows of this segment so far. */
   taken: number;
@@ -63,7 +67,7 @@ const putRow = (segment: Segment, page: Page, row: number, isAgreed: boolean): v
   }
   segment.malformed += 1;
   report.emit('rows_malformed', 1);
-  if (!isSampled(segment.malformed)) return;
+  if (!segment.isNews(why) && !isSampled(segment.malformed)) return;
   const { table, key } = source;
   report.log('warn', 'malformed row skipped', {
     table,
@@ -96,8 +100,16 @@ const accountOf = ({ rows, reasons }: BadStart): Account => ({
   why: mostOf(reasons, rows),
 });
 
-const stepOf = ({ writer, mark, badStart }: Segment, fileEnd: boolean, end: boolean): Step => {
-  const { count, vectors, columns } = writer.take();
+const stepOf = (
+  { writer, mark, badStart, flaws }: Segment,
+  page: Page,
+  fileEnd: boolean,
+  end: boolean,
+): Step => {
+  const rows = writer.take();
+  flaws.see(rows);
+  flaws.say(page.columns, fileEnd);
+  const { count, vectors, columns } = rows;
   const batch = { shape: 'rows', count, vectors: bytesOf(vectors), columns } as const;
   const isAllBad = end && badStart.rows === mark.rows;
   return { batch, fileEnd, end, mark, ...(isAllBad && { account: accountOf(badStart) }) };
@@ -129,15 +141,15 @@ async function* steps(segment: Segment): AsyncGenerator<Step, void, void> {
     const ahead = isFull && left > 0 ? ask(last, left) : undefined;
     for (let row = 0; row < page.rows.length; row++) {
       putRow(segment, page, row, isAgreed);
-      if (segment.writer.isFull()) yield stepOf(segment, false, false);
+      if (segment.writer.isFull()) yield stepOf(segment, page, false, false);
     }
     if (left === 0 || (!isFull && source.pollMs === 0)) {
       const { table } = source;
       report.log('info', 'table of flows read', { table, rows: segment.mark.rows });
-      return yield stepOf(segment, true, left > 0);
+      return yield stepOf(segment, page, true, left > 0);
     }
     if (!isFull) {
-      if (!segment.writer.isEmpty()) yield stepOf(segment, false, false);
+      if (!segment.writer.isEmpty()) yield stepOf(segment, page, false, false);
       await waitForMore(segment);
     }
     asked = ahead ?? ask(segment.mark.after, left);
@@ -159,6 +171,8 @@ export const tableReading = (
   const segment: Segment = {
     ...{ source, pages, writer, report, closed, mark, badStart },
     ...{ taken: 0, malformed: 0, notation: undefined, isNotationKnown: false },
+    flaws: flawsOf(source.table, report),
+    isNews: onceAnHour(() => performance.now()),
   };
   const reading = steps(segment);
   /** The position after each batch that has not been analysed yet, oldest first. */

@@ -1,9 +1,11 @@
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { cellsOf, putAddress } from '#actors/telemetry/flows/cells.ts';
 import { columnsOf } from '#actors/telemetry/flows/columns.ts';
+import { tableSteps } from '#actors/telemetry/flows/file-reading.ts';
 import { flowReader, type LabelTable } from '#actors/telemetry/flows/reader.ts';
 import { timeOf } from '#actors/telemetry/flows/times.ts';
+import { DUE } from '#actors/telemetry/pipe-delay.ts';
 import {
   F,
   FEATURE_COUNT,
@@ -211,4 +213,23 @@ test('no text makes the reader throw', () => {
     }),
     { seed: SEED, numRuns: 200 },
   );
+});
+
+test('a pipe of rows is counted and warned of while it runs, and nothing twice', async () => {
+  const row = `${FEATURE_NAMES.map((name) => ({ ...ROW, syn_flag_cnt: 0, ack_flag_cnt: 0, psh_flag_cnt: 0 })[name] ?? 0).join()}\n`;
+  const chunks = async function* () {
+    yield* [bytes(`${FEATURE_NAMES.join()}\n${row.repeat(1_200)}`), DUE];
+  };
+  const pipe = { name: '-', path: '-', bytes: 0, modifiedMs: 0, isPipe: true };
+  const opened = { chunks, fault: vi.fn(), error: vi.fn(), close: vi.fn() };
+  const report = { emit: vi.fn(), log: vi.fn() };
+  for await (const _ of tableSteps(pipe, opened, 0, 2_000, [], undefined, report)) {
+    expect(report.emit.mock.calls.filter(([, value]) => value > 0)).toEqual([['rows_read', 1_200]]);
+    expect(report.log.mock.calls.filter(([level]) => level === 'warn')).toEqual(
+      [/has a SYN or an ACK/, /has no addresses/].map((text) => [
+        'warn',
+        expect.stringMatching(text),
+      ]),
+    );
+  }
 });
