@@ -32,7 +32,11 @@ const isDamaged = (bytes: Buffer): boolean => {
   return !bytes.subarray(-SUM_BYTES).equals(crypto.sha256(bytes.subarray(0, end)));
 };
 
-/** Returns undefined if there is no file. If it was saved with a newer version or other settings, `reset` is also told why. */
+/** The saved tables have their capacities built in. What they hold is valid under any value of the other settings. */
+const capacitiesIn = (settings = '{}'): string =>
+  JSON.stringify(JSON.parse(settings), ['habitHostsMax', 'habitPairsMax']);
+
+/** Returns undefined if there is no file. If it was saved with a newer version or other capacities, `reset` is also told why. */
 const read = (
   file: string,
   settings: string,
@@ -49,7 +53,7 @@ const read = (
   const saved = deserialize(bytes) as Partial<Saved> | undefined;
   if (saved?.version === undefined || saved.version > VERSION) {
     reset('another release has saved them', { file });
-  } else if (saved.settings !== settings) {
+  } else if (capacitiesIn(saved.settings) !== capacitiesIn(settings)) {
     reset('the settings of math have changed', { before: saved.settings ?? '', now: settings });
   } else return saved.habits;
   return undefined;
@@ -57,7 +61,7 @@ const read = (
 
 export const io: Io<MathConfig, Self, Commands> = (config, port) => {
   const file = join(port.dataDir, 'habits');
-  // The forest's settings are omitted, because its sample is valid under any of them, and files without them must stay valid.
+  // Earlier releases compare this whole text, so it keeps their form.
   const settings = JSON.stringify({ ...config, forest: undefined });
   return {
     commands: {

@@ -127,8 +127,19 @@ test('the log says when other settings reset the habits', async () => {
   const folder = temporaryFolder();
   (await live(folder)).end();
   expect((await live(folder)).warnings).toEqual([]);
-  const { warnings } = await live(folder, { ...settings, sumLimit: 11 });
+  const { warnings } = await live(folder, { ...settings, habitPairsMax: 64 });
   expect(warnings).toEqual([expect.stringMatching(/learnt anew.*settings/)]);
+});
+
+test('habits outlast a change of the settings that do not size their tables', async () => {
+  const folder = temporaryFolder();
+  const first = await live(folder);
+  first.accused(calls(15, 60));
+  first.end();
+  const tuned = { ...settings, hostsMax: 8_192, sumLimit: 11, uploadMinBytes: 1e8 };
+  const { accused, warnings } = await live(folder, tuned);
+  expect(accused(calls(20, 60).slice(15))).toBe(1);
+  expect(warnings).toEqual([]);
 });
 
 test('habits that cannot be read are learnt anew, and the log says so', async () => {
