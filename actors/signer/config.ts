@@ -54,7 +54,7 @@ export const config = z.strictObject({
     .max(290_000)
     .default(240_000)
     .describe(
-      'A detection that is still unsent after this time is signed again, because validators accept signatures for 300,000 ms',
+      'A detection that is still unsent after this time is signed again, because validators accept signatures for 300,000 ms. If the genesis has a shorter blockTimeSkewMs, at most 80 % of that applies',
     ),
   drainMaxMs: z
     .int()

@@ -20,7 +20,7 @@ import type { Release } from './envelope.ts';
 import { exhaust, take, untilFree } from './limiter.ts';
 import type { Accepted, Commands, Part, Self } from './messages.ts';
 import { joinRound, untilRound } from './rounds.ts';
-import { type Entry, entryOf, init, type State } from './state.ts';
+import { type Entry, entryOf, freshMsOf, init, type State } from './state.ts';
 
 type Fx = Effects<Self, Commands>;
 const HOUR_MS = 3_600_000;
@@ -29,7 +29,7 @@ const TURN_MS = 10_000;
 const QUIET_TURN_MS = 60_000;
 
 const isFresh = (state: State, release: Release, atMs: number): boolean =>
-  release.tsMs > 0 && Math.abs(atMs - release.tsMs) < state.config.resignAfterMs;
+  release.tsMs > 0 && Math.abs(atMs - release.tsMs) < state.freshMs;
 
 /**
  * The time and the two nonces of a detection. If it was released before and is still fresh, it
@@ -112,7 +112,7 @@ const vacate = ({ trying, repeating }: State, { row }: Entry): void => {
 
 /**
  * The detection goes back to the limiter: either there is no room to repeat it, or it needs a new
- * time and nonce, because validators refuse messages that are older than five minutes.
+ * time and nonce, because validators refuse messages that are older than `blockTimeSkewMs`.
  */
 const queueAgain = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   entry.stage = 'queued';
@@ -286,12 +286,13 @@ const onDetection = (
 
 const onLoaded = (
   state: State,
-  { node, instance, first, waiting }: Extract<Self, { readonly kind: 'loaded' }>,
+  { node, instance, first, waiting, skewMs }: Extract<Self, { readonly kind: 'loaded' }>,
   fx: Fx,
   atMs: number,
 ): void => {
   state.loaded = true;
   state.node = node;
+  state.freshMs = freshMsOf(state.config, skewMs);
   state.instance = instance;
   for (const one of waiting) {
     if (!state.entries.has(one.row)) state.entries.set(one.row, entryOf(one));

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import { crypto, readPrivateKey } from '#native/crypto.ts';
+import { readGenesis } from '#native/genesis-file.ts';
 import { messageId } from '#proto/wire/ai-signature.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import type { SignerConfig } from './config.ts';
@@ -95,6 +96,14 @@ const begun = (store: SignerStore): ReturnType<SignerStore['incarnation']> => {
   }
 };
 
+const skewOf = ({ node }: IoPort<Self>): number | undefined => {
+  try {
+    return readGenesis(node.genesis).parameters.blockTimeSkewMs;
+  } catch {
+    return undefined; // A signer needs no genesis. Without one, it goes by its setting alone.
+  }
+};
+
 export const io: Io<SignerConfig, Self, Commands> = (config, port) => {
   const keys = readPrivateKey(join(port.node.dataDir, 'keys', config.key));
   const identity: Identity = { keys, crypto };
@@ -110,6 +119,7 @@ export const io: Io<SignerConfig, Self, Commands> = (config, port) => {
           instance,
           first,
           waiting: store.waiting(),
+          skewMs: skewOf(port),
         }),
       accept: (command) =>
         writes.add(() => ({ kind: 'accepted', accepted: accept(store, identity, command) })),

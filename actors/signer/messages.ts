@@ -32,6 +32,8 @@ export type Self =
       readonly instance: number;
       readonly first: boolean;
       readonly waiting: readonly Waiting[];
+      /** For how long the validators accept a signature, if this node has their genesis. */
+      readonly skewMs?: number | undefined;
     }
   | { readonly kind: 'accepted'; readonly accepted: Accepted }
   | {

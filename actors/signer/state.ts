@@ -1,4 +1,5 @@
 /** What the signer holds in memory of the detections in its outbox. */
+import { defaultParameters } from '#proto/genesis.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { type Outgoing, type Publisher, publisher } from '#runtime/bus/publisher.ts';
 import type { SignerConfig } from './config.ts';
@@ -37,6 +38,8 @@ export type State = {
   readonly limiter: Limiter;
   readonly rounds: Rounds;
   readonly publishers: { readonly [P in Part]: Publisher<Message> };
+  /** The age at which a detection is signed again. */
+  freshMs: number;
   loaded: boolean;
   /** The name of this node, once the outbox is loaded. */
   node: string;
@@ -70,6 +73,17 @@ const publisherOf = (topic: string, config: SignerConfig): Publisher<Message> =>
   return publisher({ topic, inFlightMax, deadlineMs, retryFirstMs, retryLastMs });
 };
 
+/** The rest of the time is left for the way into a block, as it is with the defaults. */
+const FRESH_SHARE = 0.8;
+/** A signature that is outdated before it is on disk would never be sent. */
+const FRESH_MIN_MS = 1_000;
+
+/** The range of `resignAfterMs` fits the default genesis. A stricter chain would reject the detections that have waited for the bus. */
+export const freshMsOf = ({ resignAfterMs }: SignerConfig, skewMs: number | undefined): number =>
+  skewMs === undefined || skewMs >= defaultParameters.blockTimeSkewMs
+    ? resignAfterMs
+    : Math.min(resignAfterMs, Math.max(FRESH_MIN_MS, FRESH_SHARE * skewMs));
+
 export const init = (config: SignerConfig): State => ({
   config,
   limiter: limiter(config.perSecondMax),
@@ -78,6 +92,7 @@ export const init = (config: SignerConfig): State => ({
     anomaly: publisherOf(TOPICS.anomalies, config),
     evidence: publisherOf(TOPICS.evidence, config),
   },
+  freshMs: config.resignAfterMs,
   loaded: false,
   node: '',
   instance: 0,

@@ -217,6 +217,18 @@ test('what could not be sent for four minutes is signed afresh', () => {
   expect(event.ts * 1000).toBeGreaterThanOrEqual(START_MS + 240_000);
 });
 
+test('a chain that accepts signatures for only a minute gets a fresh one after an outage', () => {
+  const one = world({
+    file: storeFile(),
+    skewMs: 60_000,
+    mood: (_, atMs) => (atMs < START_MS + 90_000 ? 'unavailable' : 'ok'),
+  });
+  one.tell(messageOf(detection(1), 1));
+  one.run(START_MS + 120_000);
+  const [sent] = anomalies(one.bus);
+  expect(sent!.atMs / 1000 - decoded(sent!).ts).toBeLessThan(60);
+});
+
 test('a message whose answer was lost goes out again as the same bytes', () => {
   const one = world({
     file: storeFile(),

@@ -9,6 +9,8 @@ import { writeKeyPair } from '#native/crypto.ts';
 import { hex } from '#proto/bytes.ts';
 import { decodeAnomaly } from '#proto/wire/anomaly.ts';
 import type { IoPort } from '#runtime/actor.ts';
+import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
+import { portOf } from '#test/kit/chain/executor-host.ts';
 import { detection } from './incidents.ts';
 
 const START_MS = 1_800_000_000_000;
@@ -113,4 +115,13 @@ test('detectors on copies of one data folder that sign in the same millisecond u
   await (await io(config.parse({}), port(folder).port)).close?.();
   cpSync(folder, copy, { recursive: true });
   expect(await firstNonceIn(copy, 2)).not.toBe(await firstNonceIn(folder, 1));
+});
+
+test('the signer learns from the genesis for how long its signatures are accepted', async () => {
+  const delivered: Self[] = [];
+  const genesis = testGenesis({ blockTimeSkewMs: 60_000 });
+  const adapter = await io(config.parse({}), portOf(newFolder(), genesis, delivered));
+  await adapter.commands.load({});
+  expect(delivered).toMatchObject([{ kind: 'loaded', skewMs: 60_000 }]);
+  await adapter.close?.();
 });

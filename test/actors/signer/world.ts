@@ -68,6 +68,7 @@ export const world = (options: {
   readonly settings?: object;
   readonly atMs?: number;
   readonly stepsMax?: number;
+  readonly skewMs?: number;
 }): World => {
   const { file, bus = [], mood = () => 'ok', stepsMax = Number.POSITIVE_INFINITY } = options;
   const store = openSignerStore(file);
@@ -88,7 +89,14 @@ export const world = (options: {
   const command = (name: string, argument: unknown): void => {
     switch (name as keyof Commands) {
       case 'load':
-        return at(0, { kind: 'loaded', node: 'north', instance, first, waiting: store.waiting() });
+        return at(0, {
+          kind: 'loaded',
+          node: 'north',
+          instance,
+          first,
+          waiting: store.waiting(),
+          skewMs: options.skewMs,
+        });
       case 'accept': {
         const asked = argument as Commands['accept'];
         const accepted = store.transaction(() => accept(store, identity, asked));
