@@ -18,6 +18,8 @@ const MINUTE_MS = 60_000;
 const FORGET_MS = 24 * 60 * MINUTE_MS;
 /** A detector reports an ongoing attack more often than this, unless `ensemble.repeatS` was raised. */
 const ONGOING_MS = 15 * MINUTE_MS;
+/** An update waits at most this long for what follows it. A longer `gatherMs` is for first messages. */
+const UPDATE_GATHER_MAX_MS = 5_000;
 
 export type News = Pick<Matter, 'kind' | 'severity' | 'text' | 'facts' | 'sign' | 'alias'> & {
   /** The affected policy, for a matter that can cover several. */
@@ -29,7 +31,7 @@ const dueOf = (matter: Matter, state: State, atMs: number): number => {
   const { gatherMs, repeatMs } = state.config;
   if (matter.sign === matter.toldSign) return 0;
   if (matter.toldMs === 0) return matter.dueMs || atMs + gatherMs;
-  const soonMs = atMs + gatherMs;
+  const soonMs = atMs + Math.min(gatherMs, UPDATE_GATHER_MAX_MS);
   if (matter.severity > matter.toldSeverity) return Math.min(matter.dueMs || soonMs, soonMs);
   return matter.dueMs || Math.max(matter.toldMs + repeatMs, soonMs);
 };

@@ -337,3 +337,15 @@ test('a detection that is committed after a copy of it was rejected is reported 
   expect(sent).toMatchObject([{ kind: 'incident', change: 'new' }]);
   expect(state.committedMs).toBe(committedMs);
 });
+
+test('a rise in severity does not wait for a long gatherMs', () => {
+  const { commit, pass, sent } = notifier({ gatherMs: 5 * MINUTE_MS });
+  const first = detection(6);
+  commit(first);
+  pass(4 * MINUTE_MS);
+  expect(sent).toEqual([]);
+  pass(2 * MINUTE_MS);
+  commit(detection(9, { previous: first.id }));
+  pass(10_000);
+  expect(sent.map(({ severity }) => severity)).toEqual([6, 9]);
+});
