@@ -58,7 +58,7 @@ const opened = (state: State, message: Opened, fx: Fx, atMs: number): void => {
   for (const anomaly of message.open) ledger.open.set(anomaly.id, anomaly);
   for (const entry of message.heights) ledger.heights.set(entry.height, entry);
   for (const track of message.policies) ledger.policies.set(track.id, track);
-  ledger.outcomes.push(...message.outcomes);
+  ledger.outcomes = [...message.outcomes];
   for (const [id, final] of message.finished) finish(ledger, id, final);
   state.roles = roleBook(message.genesis);
   state.genesisS = Math.floor(message.genesis.timeMs / MS_PER_S);

@@ -391,3 +391,10 @@ test('a full window shows the acceptance rate, although it is shorter than accep
   core.step(short, { kind: 'opened', genesis, ...NOTHING_STORED, outcomes }, fx, 0);
   expect(fx.take()).toContainEqual({ effect: 'gauge', name: 'acceptance', value: 0.8 });
 });
+
+test('a start takes up a window of a million outcomes', () => {
+  const stored = { ...NOTHING_STORED, outcomes: new Array<boolean>(1e6).fill(true) };
+  const long = core.init(config.parse({ acceptanceWindow: 1e6 }));
+  core.step(long, { kind: 'opened', genesis, ...stored }, fx, 0);
+  expect(fx.take()).toContainEqual({ effect: 'gauge', name: 'acceptance', value: 1 });
+});
