@@ -61,6 +61,21 @@ export const pendingOf = (message: BatchMessage): Pending => ({
   expired: false,
 });
 
+/** Early verdicts are kept for at least this many batches. A recording ignores `pendingMax`, and would wait minutes for a lost one. */
+const EARLY_BATCHES_MIN = 128;
+
+/** Keeps a verdict that came before its batch. */
+export const keepEarly = (
+  early: VerdictMessage[],
+  message: VerdictMessage,
+  pendingMax: number,
+): void => {
+  const earlyMax = ENGINES.length * Math.max(EARLY_BATCHES_MIN, pendingMax);
+  if (early.length >= earlyMax) early.shift();
+  const kept = { scores: message.scores.slice(), confidences: message.confidences.slice() };
+  early.push({ ...message, ...kept });
+};
+
 /** Parses telemetry's name for the input of an epoch, such as `pcap:scan.pcap.gz` or `synthetic`. */
 export const citationOf = (capture: string): EnsembleConfig['capture'] => {
   const colon = capture.indexOf(':');

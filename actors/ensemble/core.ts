@@ -19,6 +19,7 @@ import {
   type BatchMessage,
   citationOf,
   isLive,
+  keepEarly,
   newestMsOf,
   type Pending,
   pendingOf,
@@ -255,9 +256,7 @@ const onVerdict = (state: State, message: VerdictMessage, fx: Fx): void => {
     fx.emit('verdicts_late', 1);
     return;
   }
-  if (state.early.length >= ENGINES.length * state.config.pendingMax) state.early.shift();
-  const kept = { scores: message.scores.slice(), confidences: message.confidences.slice() };
-  state.early.push({ ...message, ...kept });
+  keepEarly(state.early, message, state.config.pendingMax);
 };
 
 const onDeadline = (state: State, { epoch, seq, only }: Deadline, fx: Fx): void => {

@@ -38,6 +38,14 @@ test('however many batches of a recording wait, none is decided without its engi
   expect(h.state.pending.map(({ seq }) => seq)).toEqual([1, 2, 3, 4]);
 });
 
+test('a low pendingMax loses no verdicts that overtake their batches', () => {
+  const h = host({ pendingMax: 2 }, { isRecorded: true });
+  const seqs = [1, 2, 3, 4];
+  for (const seq of seqs) for (const engine of ENGINES) h.abstains(engine, seq);
+  for (const seq of seqs) h.batch(seq, NONE);
+  expect(h.state.decidedSeq).toBe(4);
+});
+
 test('what an engine had in its hands when it crashed holds a recording up no longer than other traffic', () => {
   const h = host({}, { isRecorded: true });
   for (const seq of [1, 2]) {
