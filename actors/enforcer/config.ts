@@ -165,7 +165,13 @@ const settings = z.strictObject({
     .min(100)
     .default(30_000)
     .describe('How often the firewall is compared with the committed policies'),
-  tickMs: z.int().min(10).default(1000).describe('How often the agent checks for expired policies'),
+  tickMs: z
+    .int()
+    .min(10)
+    .default(1000)
+    .describe(
+      'How often the agent checks for expired policies, and reads the files of the brake and of approvals',
+    ),
   acksOpenMax: z
     .int()
     .min(1)
