@@ -1,6 +1,5 @@
 /** Warns of weights with which no vote is ever held, and of reports that come too seldom to replace an expired policy. */
-import { readFileSync } from 'node:fs';
-import { defaultParameters, type GenesisParameters, parseGenesis } from '#proto/genesis.ts';
+import { expectedParameters } from '#native/genesis-file.ts';
 import { actorsOf, type CheckMessage, type TopologyWarn } from '#runtime/topology/view.ts';
 import type { EnsembleConfig } from './config.ts';
 
@@ -10,15 +9,6 @@ const USUAL_GAP_S = 20;
 const GAP_MAX = { seconds: 60, share: 0.25 } as const;
 /** For a longer policy, the advised interval is a fraction of its time. */
 const HOUR_S = 3_600;
-
-const parametersIn = (file: string): GenesisParameters => {
-  try {
-    const genesis = parseGenesis(readFileSync(file));
-    return genesis.ok ? genesis.value.parameters : defaultParameters;
-  } catch {
-    return defaultParameters; // The first start will make the file with these.
-  }
-};
 
 const ofWeights = (path: string, { weights }: EnsembleConfig): readonly CheckMessage[] => {
   if (Object.values(weights).some((weight) => weight > 0)) return [];
@@ -40,7 +30,7 @@ const ofRepeats = (
 };
 
 export const warn: TopologyWarn = (topology) => {
-  const firstTtlS = parametersIn(topology.genesis.file).ttlLadderS[0]!;
+  const firstTtlS = expectedParameters(topology.genesis.file).ttlLadderS[0]!;
   return actorsOf(topology, 'ensemble').flatMap(({ path, config }) => [
     ...ofWeights(path, config as EnsembleConfig),
     ...ofRepeats(path, config as EnsembleConfig, firstTtlS),

@@ -1,6 +1,5 @@
 /** Checks that a whole block fits into the mempool that it is built from, which depends on both the settings and the genesis. */
-import { readFileSync } from 'node:fs';
-import { defaultParameters, parseGenesis } from '#proto/genesis.ts';
+import { expectedParameters } from '#native/genesis-file.ts';
 import { redisFault, urlWarnings } from '#runtime/topology/urls.ts';
 import {
   actorsOf,
@@ -10,18 +9,8 @@ import {
 } from '#runtime/topology/view.ts';
 import { config } from './config.ts';
 
-/** The limits in the genesis file, or those of the genesis that the first start will make. */
-const blockLimits = (file: string) => {
-  try {
-    const genesis = parseGenesis(readFileSync(file));
-    return genesis.ok ? genesis.value.parameters : defaultParameters;
-  } catch {
-    return defaultParameters; // There is no file yet. If one was named and is missing, `start` reports it.
-  }
-};
-
 export const check: TopologyCheck = (topology) => {
-  const { blockTxMax, blockBytesMax } = blockLimits(topology.genesis.file);
+  const { blockTxMax, blockBytesMax } = expectedParameters(topology.genesis.file);
   return actorsOf(topology, 'ingest').flatMap((actor) => {
     const settings = config.safeParse(actor.config);
     if (!settings.success) return [];
