@@ -15,12 +15,8 @@ type Work = (awaitRetry: AwaitRetry) => Promise<OrderOutcome>;
 const isTooOld = (fault: unknown): boolean =>
   fault instanceof ProblemError && fault.problem.reason === 'timestamp';
 
-/** Starts the work, or goes on with that of an earlier attempt. Each request waits for at most `limitMs`. */
-export const attempt = (
-  request: FastifyRequest,
-  limitMs: number,
-  work: Work,
-): Promise<OrderOutcome> => {
+/** Starts the work, or goes on with that of an earlier attempt. No work is done between two attempts. */
+export const attempt = (request: FastifyRequest, work: Work): Promise<OrderOutcome> => {
   let running: Promise<OrderOutcome> | undefined;
   let interrupt: (why: string) => void;
   let wake: (() => void) | undefined;
@@ -33,7 +29,6 @@ export const attempt = (
     unfinished.delete(current);
     const interruption = Promise.withResolvers<string>();
     interrupt = interruption.resolve;
-    const timer = setTimeout(interrupt, limitMs, 'the answer was not ready in time').unref();
     wake?.();
     running ??= work(awaitRetry).catch((fault: unknown) => {
       // A conflict would be final for the key, although only the wait for the retry has caused it.
@@ -41,9 +36,7 @@ export const attempt = (
         ? new ProblemError('unavailable', TOO_OLD)
         : fault;
     });
-    const first = await Promise.race([running, interruption.promise]).finally(() =>
-      clearTimeout(timer),
-    );
+    const first = await Promise.race([running, interruption.promise]);
     if (typeof first !== 'string') return first;
     unfinished.set(current, goOn);
     throw new ProblemError('unavailable', `${first}; ${REMEDY}`);

@@ -295,7 +295,7 @@ export const addOrders = (
   const file = port.node.name;
   const site: Site = {
     outcome: (request, words) =>
-      attempt(request, waitMs + RESERVE_MS, async (awaitRetry) =>
+      attempt(request, async (awaitRetry) =>
         accepted(outcomeOf(await order(await words(), 'unavailable', awaitRetry))),
       ),
     file,

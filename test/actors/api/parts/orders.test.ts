@@ -157,6 +157,7 @@ const desk = async ({ firstPublish, delayMs, code }: Faults = {}) => {
     if (request.kind !== 'bus') return SILENT;
     const { call } = request;
     await new Promise((resolve) => setTimeout(resolve, delayMs?.[call.kind]));
+    if (delayMs?.[call.kind] === SETTINGS.answerMs) return SILENT;
     const isFirst = call.kind === 'publish' && published.push(call) === 1;
     return (isFirst && firstPublish) || busAnswer(call, code);
   });
@@ -209,10 +210,14 @@ test('an order is answered within requestMs although the bus is slow to be read'
   expect(status).toBe(200);
 });
 
-test('an order that outlasts requestMs goes on, and a retry gets its outcome', async () => {
-  const { block, published } = await desk({ delayMs: { ends: 1900 } });
-  expect(await block()).toMatchObject({ status: 503, ms: SETTINGS.requestMs });
+test('an order that is slow to be prepared still gets its outcome', async () => {
+  const { block, published } = await desk({ delayMs: { ends: 700 } });
   expect([(await block()).status, published.length]).toEqual([200, 1]);
+});
+
+test('an order that a silent bus has never got says that nothing was published', async () => {
+  const { body } = await (await desk({ delayMs: { ends: SETTINGS.answerMs } })).block();
+  expect(body).toMatchObject({ status: 503, detail: expect.stringMatching(/nothing was publ/) });
 });
 
 test("the response to an order has the command's warnings", async () => {
