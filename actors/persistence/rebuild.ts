@@ -109,7 +109,8 @@ const rebuildFrom = async (chain: ChainFile, settings: RebuildSettings): Promise
     try {
       return await rewrite(fenced(opened, claimed.lease, settings.leaseMs), chain, settings);
     } finally {
-      await releaseLease(opened, claimed.lease);
+      // The lease expires by itself, so a failure here must not replace the result or the first error.
+      await releaseLease(opened, claimed.lease).catch(() => undefined);
     }
   } finally {
     await opened.close();

@@ -73,6 +73,15 @@ test('a server that holds another chain is rebuilt only when told to', async () 
   expect(rebuilt).toMatchObject({ height: 4, blocks: 4, tables: { blocks: 4, validators: 4 } });
 });
 
+test('a lease that cannot be released hides neither the error nor the result', async () => {
+  await database.query('ALTER TABLE projector_lease ADD CHECK (expires_at > now())');
+  await recordGenesis(database, { ...genesis, chainId: 'other' });
+  const chainFile = join(chainFolder, CHAIN_FILE);
+  const settings = { database: server.settings, chainFile, genesis, force: false, ...LEASE };
+  await expect(rebuild(settings)).rejects.toThrow(/holds the chain other/);
+  expect(await rebuild({ ...settings, force: true })).toMatchObject({ height: 4 });
+});
+
 test('a chain of the same name with another genesis is another chain, whose acknowledgements go with it', async () => {
   await recordGenesis(database, { ...genesis, timeMs: genesis.timeMs + 1 });
   await recordAcks(database, [ackRecord(controlMessage('policy-ack', {}, keys.enforcer))], roles);
