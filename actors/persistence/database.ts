@@ -48,6 +48,8 @@ const RETRYABLE = new Set(['40001', '40P01']);
 /** The SQLSTATE codes of a read-only server. A hot standby returns the second one for SERIALIZABLE. */
 const READ_ONLY = new Set(['25006', '0A000']);
 const RETRY_FIRST_MS = 5;
+/** During a pause the projector can neither renew its lease nor stop. */
+const RETRY_LAST_MS = 1000;
 
 /** Whether a transaction has lost against another one, which is no fault of the database. */
 export const isConflict = (error: unknown): boolean => RETRYABLE.has(faultCode(error));
@@ -65,7 +67,9 @@ class OutcomeUnknownError extends Error {}
 
 /** Backs off exponentially with full jitter, so that conflicting writers do not collide again. */
 const backOff = (attempt: number): Promise<void> =>
-  new Promise((resolve) => setTimeout(resolve, Math.random() * RETRY_FIRST_MS * 2 ** attempt));
+  new Promise((resolve) =>
+    setTimeout(resolve, Math.random() * Math.min(RETRY_FIRST_MS * 2 ** attempt, RETRY_LAST_MS)),
+  );
 
 /** A pooled connection. Releasing it with an error discards it. */
 export type Connection = Client & {

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import pg from 'pg';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { type Connection, transactions } from '#actors/persistence/database.ts';
 
 const conflict = (code: string): pg.DatabaseError => {
@@ -64,6 +64,18 @@ test('a conflict is not repeated for ever', async () => {
   const { transaction, retries } = poolOf({ commits: Array(9).fill(conflict('40001')) });
   await expect(transaction(async () => 1)).rejects.toThrow('conflict');
   expect(retries()).toBe(3);
+});
+
+test('twenty retries pause for at most a second each', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { connection } = poolOf({ commits: Array(20).fill(conflict('40001')) });
+  const done = vi.fn();
+  void transactions(async () => connection, 20)
+    .transaction(async () => 1)
+    .then(done);
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect(done).toHaveBeenCalled();
 });
 
 test('another error is rolled back and not repeated', async () => {
