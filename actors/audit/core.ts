@@ -89,6 +89,8 @@ export type State = {
 type Fx = Effects<Self, Commands>;
 
 const WRITTEN_TOGETHER_MAX = 256;
+/** While no write has failed, at least this many entries can wait, so that a small `waitingMax` loses nothing of a burst. */
+const BURST_MAX = 4096;
 const RETRY_MS = 1000;
 const LOOK_MS = 1000;
 const MINUTE_MS = 60_000;
@@ -170,7 +172,9 @@ const take = (state: State, waiting: Waiting, fx: Fx, atMs: number): void => {
     if (waiting.replyTo !== undefined) fx.reply(waiting.replyTo, { seq: 0 });
     return;
   }
-  if (state.waiting.length >= state.config.waitingMax) {
+  if (
+    state.waiting.length >= Math.max(state.config.waitingMax, state.fault === '' ? BURST_MAX : 0)
+  ) {
     state.lostCount++;
     fx.emit('lost', 1);
     if (waiting.replyTo !== undefined) fx.reply(waiting.replyTo, { seq: DROPPED });

@@ -105,6 +105,14 @@ test('of what has no room while the disk is full an entry tells how many are mis
   expect(disk.entries.length - 2 + Number.parseInt(last.reason, 10)).toBe(20);
 });
 
+test('a burst beyond waitingMax loses nothing while the disk is writable', () => {
+  const disk = begin({ waitingMax: 16 });
+  const message = { kind: 'record', ...deed(), replyTo: 'client' as never } as const;
+  for (let n = 0; n < 39; n++) disk.driver.deliver(message);
+  disk.driver.send(message);
+  expect(disk.entries.filter(({ who }) => who === 'ada')).toHaveLength(40);
+});
+
 test('however long the disk is full, no more entries wait than may', () => {
   const disk = begin({ waitingMax: 16 });
   disk.isFull = true;
