@@ -2,8 +2,8 @@
  * The files of the audit log. Each is named after its first entry and only grows; what is acknowledged has been flushed to
  * the disk. A line that a crash has cut short was acknowledged to nobody, and is taken away at the next start.
  */
-import { lstatSync } from 'node:fs';
-import { type FileHandle, open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
+import { createReadStream, lstatSync } from 'node:fs';
+import { type FileHandle, open, readdir, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { diskFault } from '#native/disk.ts';
 import { codeOf } from '#native/disk-refusal.ts';
@@ -15,6 +15,7 @@ import { BEGINNING, type Entry, hashOf, sealed } from './entry.ts';
 const NAME = /^(\d{12})\.jsonl$/;
 const PRIVATE = 0o600;
 const NEW_LINE = 0x0a;
+const PIECE_BYTES = 1 << 20;
 
 export type Segment = { readonly file: string; readonly firstSeq: number };
 
@@ -26,23 +27,33 @@ export const segmentsIn = async (folder: string): Promise<readonly Segment[]> =>
 
 type Lines = { readonly lines: readonly string[]; readonly tornBytes: number };
 
-/** Returns the complete lines of a file, and the number of bytes after the last one. */
-export const linesIn = async (file: string): Promise<Lines> => {
-  const bytes = await readFile(file);
-  const end = bytes.lastIndexOf(NEW_LINE) + 1;
-  const text = bytes.toString('utf8', 0, Math.max(0, end - 1));
-  return { lines: end === 0 ? [] : text.split('\n'), tornBytes: bytes.length - end };
+/**
+ * Yields the complete lines of a file in pieces, because a file can be longer than any string. The last piece has no lines, and only
+ * it has `tornBytes`: the number of bytes after the last line.
+ */
+export async function* piecesOf(file: string): AsyncGenerator<Lines> {
+  let rest = Buffer.alloc(0);
+  for await (const chunk of createReadStream(file, { highWaterMark: PIECE_BYTES })) {
+    const bytes = Buffer.concat([rest, chunk]);
+    const end = bytes.lastIndexOf(NEW_LINE) + 1;
+    rest = bytes.subarray(end);
+    if (end > 0) yield { lines: bytes.toString('utf8', 0, end - 1).split('\n'), tornBytes: 0 };
+  }
+  yield { lines: [], tornBytes: rest.length };
+}
+
+/** Throws the fault of a read, unless the file has been deleted since it was listed. */
+export const throwIfKept = (file: string, fault: unknown): undefined => {
+  // A link to nowhere gives the same error as a deleted file, but is still listed.
+  if (lstatSync(file, { throwIfNoEntry: false }) !== undefined) throw fault;
 };
 
-/** Returns undefined if the file has been deleted since it was listed. */
-export const linesIfKept = async (file: string): Promise<Lines | undefined> => {
-  try {
-    return await linesIn(file);
-  } catch (fault) {
-    // A link to nowhere gives the same error as a deleted file, but is still listed.
-    if (lstatSync(file, { throwIfNoEntry: false }) === undefined) return undefined;
-    throw fault;
+const lastLineIn = async (file: string) => {
+  let last = { line: '', count: 0, tornBytes: 0 };
+  for await (const { lines, tornBytes } of piecesOf(file)) {
+    last = { line: lines.at(-1) ?? last.line, count: last.count + lines.length, tornBytes };
   }
+  return last;
 };
 
 /** The sequence number and hash of the last entry that is to be deleted. */
@@ -85,14 +96,14 @@ const endOf = async (folder: string, crypto: Crypto): Promise<Found> => {
   const segments = [...(await segmentsIn(folder))];
   let torn = 0;
   for (let last = segments.at(-1); last !== undefined; last = segments.at(-1)) {
-    const { lines, tornBytes } = await linesIn(last.file);
+    const { line, count, tornBytes } = await lastLineIn(last.file);
     torn += tornBytes;
-    if (lines.length > 0) {
+    if (count > 0) {
       // A damaged byte takes more room once it is decoded, so the lines do not tell the length.
       const bytes = (await stat(last.file)).size - tornBytes;
       if (tornBytes > 0) await truncate(last.file, bytes);
-      const lastSeq = last.firstSeq + lines.length - 1;
-      return { segments, lastSeq, tornBytes: torn, bytes, hash: hashOf(lines.at(-1)!, crypto) };
+      const lastSeq = last.firstSeq + count - 1;
+      return { segments, lastSeq, tornBytes: torn, bytes, hash: hashOf(line, crypto) };
     }
     await rm(last.file);
     segments.pop();
@@ -200,10 +211,10 @@ const surplusIn = async (
 ): Promise<Surplus | undefined> => {
   if (segments.length <= filesMax) return undefined;
   const [last, next] = segments.slice(-filesMax - 1);
-  const read = await linesIfKept(last!.file);
+  const read = await lastLineIn(last!.file).catch((fault) => throwIfKept(last!.file, fault));
   // Somebody has deleted the file, perhaps to make room. Rotation resumes with the next one.
   if (read === undefined) return undefined;
-  return { seq: next!.firstSeq - 1, hash: hashOf(read.lines.at(-1) ?? '', crypto) };
+  return { seq: next!.firstSeq - 1, hash: hashOf(read.line, crypto) };
 };
 
 /** `onDisplaced` is told of a last file that somebody has moved, deleted or changed in length. */

@@ -1,7 +1,7 @@
 /** Reads entries back, the newest first. */
 import type { Filter } from './core.ts';
 import type { Sealed } from './entry.ts';
-import { linesIfKept, segmentsIn } from './log-file.ts';
+import { piecesOf, segmentsIn, throwIfKept } from './log-file.ts';
 
 export const LISTED_MAX = 1000;
 
@@ -28,16 +28,24 @@ export type Wanted = Omit<Filter, 'limit'> & {
   readonly sinceMs?: number;
 };
 
-/** The matching entries of one file, in log order. */
-const fittingIn = async (file: string, wanted: Wanted): Promise<readonly Sealed[]> => {
+/** Yields the matching entries of one file in pieces, in log order. */
+async function* fittingIn(file: string, wanted: Wanted): AsyncGenerator<readonly Sealed[]> {
   const { before, sinceMs = 0, ...rest } = wanted;
-  const lines = (await linesIfKept(file))?.lines ?? [];
-  return lines
-    .flatMap((line) => entryIn(line) ?? [])
-    .filter(
-      (one) =>
-        fits(one, rest) && Date.parse(one.at) >= sinceMs && (before === 0 || one.seq < before),
-    );
+  const isWanted = (one: Sealed): boolean =>
+    fits(one, rest) && Date.parse(one.at) >= sinceMs && (before === 0 || one.seq < before);
+  try {
+    for await (const { lines } of piecesOf(file)) {
+      yield lines.flatMap((line) => entryIn(line) ?? []).filter(isWanted);
+    }
+  } catch (fault) {
+    throwIfKept(file, fault);
+  }
+}
+
+const lastIn = async (file: string, wanted: Wanted, limit: number): Promise<readonly Sealed[]> => {
+  let last: readonly Sealed[] = [];
+  for await (const entries of fittingIn(file, wanted)) last = [...last, ...entries].slice(-limit);
+  return last;
 };
 
 /** Returns at most `limit` matching entries, newest first. With `onUnread`, a file that cannot be read is skipped. */
@@ -49,14 +57,16 @@ export const newest = async (
   const found: Sealed[] = [];
   for (const { file, firstSeq } of (await segmentsIn(folder)).toReversed()) {
     if (wanted.before > 0 && firstSeq >= wanted.before) continue;
-    const entries = (await fittingIn(file, wanted).catch(onUnread)) ?? [];
+    const entries = (await lastIn(file, wanted, limit).catch(onUnread)) ?? [];
     for (const entry of entries.toReversed()) found.push(entry);
     if (found.length >= limit) break;
   }
   return found.slice(0, limit);
 };
 
-/** Yields all matching entries, oldest first, reading one file at a time. */
+/** Yields all matching entries, oldest first. */
 export async function* every(folder: string, wanted: Wanted): AsyncGenerator<Sealed> {
-  for (const { file } of await segmentsIn(folder)) yield* await fittingIn(file, wanted);
+  for (const { file } of await segmentsIn(folder)) {
+    for await (const entries of fittingIn(file, wanted)) yield* entries;
+  }
 }

@@ -10,7 +10,7 @@ import { type CliIo, type Command, EXIT, failure, refuse } from '#runtime/cli/co
 import { noLog, placeOf, SET_OPTION } from './folder.ts';
 import type { Head } from './heads.ts';
 import { heldIn } from './held.ts';
-import { linesIfKept, segmentsIn } from './log-file.ts';
+import { piecesOf, segmentsIn, throwIfKept } from './log-file.ts';
 import { type Checked, checking } from './verification.ts';
 
 const OPTIONS = {
@@ -71,17 +71,23 @@ const check = async (
     segments[0]?.firstSeq,
   );
   let [tornBytes, inserted] = [0, ''];
-  for (const { file } of segments) {
-    const read = await linesIfKept(file);
-    // The entry that accounts for the deletion may be in a file that was not listed yet.
-    if (read === undefined) return check(log, keys, others);
-    // A node removes a partial line before it appends, so this one was inserted. Other tools would read it as an entry.
-    if (tornBytes > 0 && read.lines.length > 0) {
-      inserted = `${tornBytes} bytes were inserted behind entry ${result().lastSeq}`;
-      break;
+  const checkFile = async (file: string): Promise<boolean> => {
+    for await (const read of piecesOf(file)) {
+      // A node removes a partial line before it appends, so this one was inserted. Other tools would read it as an entry.
+      if (tornBytes > 0 && read.lines.length > 0) {
+        inserted = `${tornBytes} bytes were inserted behind entry ${result().lastSeq}`;
+        return false;
+      }
+      tornBytes += read.tornBytes;
+      if (!read.lines.every(line)) return false;
     }
-    tornBytes += read.tornBytes;
-    if (!read.lines.every(line)) break;
+    return true;
+  };
+  for (const { file } of segments) {
+    const isWhole = await checkFile(file).catch((fault) => throwIfKept(file, fault));
+    // The entry that accounts for the deletion may be in a file that was not listed yet.
+    if (isWhole === undefined) return check(log, keys, others);
+    if (!isWhole) break;
   }
   const found = result();
   const heads = others.filter(({ key }) => found.keys.includes(key));

@@ -1,7 +1,7 @@
 /** What somebody has done, for tests. */
 import { config } from '#actors/audit/config.ts';
 import { type Deed, entryOf } from '#actors/audit/entry.ts';
-import { type LogFile, openLogFile } from '#actors/audit/log-file.ts';
+import { type LogFile, openLogFile, piecesOf } from '#actors/audit/log-file.ts';
 import { crypto } from '#native/crypto.ts';
 import { keys } from '#test/kit/chain/chain-genesis.ts';
 
@@ -20,3 +20,6 @@ export const writeEntries = async (log: LogFile, fromSeq: number, count: number)
     await log.append([entryOf(deed({ target: `policy ${seq}` }), seq, 'n1')]);
   }
 };
+
+export const linesIn = async (file: string): Promise<readonly string[]> =>
+  (await Array.fromAsync(piecesOf(file))).flatMap(({ lines }) => lines);

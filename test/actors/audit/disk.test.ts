@@ -20,7 +20,7 @@ import { entryOf, hashOf, partsOf } from '#actors/audit/entry.ts';
 import { inboxOf, lettersIn, post } from '#actors/audit/inbox.ts';
 import { io } from '#actors/audit/io.ts';
 import { openInbox } from '#actors/audit/letters.ts';
-import { linesIn, openLogFile, segmentsIn } from '#actors/audit/log-file.ts';
+import { openLogFile, segmentsIn } from '#actors/audit/log-file.ts';
 import { newest } from '#actors/audit/reading.ts';
 import { signedLine } from '#actors/audit/signed-line.ts';
 import { crypto } from '#native/crypto.ts';
@@ -31,7 +31,7 @@ import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { portOf } from '#test/kit/chain/executor-host.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
-import { deed, openLog, writeEntries } from './deeds.ts';
+import { deed, linesIn, openLog, writeEntries } from './deeds.ts';
 
 const made = temporaryFolder('cybermesh-audit-');
 afterAll(() => made.remove());
@@ -50,7 +50,7 @@ test('a damaged line in an old file does not keep the log from rotating', async 
   await writeEntries(log, 1, 20);
   const [oldest, next] = await segmentsIn(folder);
   writeFileSync(next!.file, readFileSync(next!.file).fill(0, 0, 16));
-  const hash = hashOf((await linesIn(oldest!.file)).lines.at(-1)!, crypto);
+  const hash = hashOf((await linesIn(oldest!.file)).at(-1)!, crypto);
   expect(await log.surplus()).toEqual({ seq: next!.firstSeq - 1, hash });
 });
 
@@ -98,7 +98,7 @@ test('an entry is in the log once, though the disk failed both to flush it and t
   }
   await expect(writeEntries(log, 2, 1)).rejects.toThrow('EIO');
   await writeEntries(log, 2, 2);
-  const { lines } = await linesIn(path.join(folder, '000000000001.jsonl'));
+  const lines = await linesIn(path.join(folder, '000000000001.jsonl'));
   expect(lines.map((line) => JSON.parse(line).seq)).toEqual([1, 2, 3]);
 });
 
@@ -143,7 +143,7 @@ test('a file that is replaced by an equal copy is continued, so that no old one 
   }
   await log.close();
   expect([await log.surplus(), told.mock.calls]).toEqual([undefined, []]);
-  expect((await linesIn(path.join(folder, '000000000001.jsonl'))).lines).toHaveLength(4);
+  expect(await linesIn(path.join(folder, '000000000001.jsonl'))).toHaveLength(4);
 });
 
 test('a restored file keeps its entries if the log continues under its name', async () => {
@@ -169,7 +169,7 @@ test('a damaged byte and a torn line at the start do not pass for the work of an
     await log.close();
   }
   expect(told.mock.calls).toEqual([]);
-  expect((await linesIn(file)).lines.slice(1).map((line) => JSON.parse(line).seq)).toEqual([2, 3]);
+  expect((await linesIn(file)).slice(1).map((line) => JSON.parse(line).seq)).toEqual([2, 3]);
 });
 
 const begun = () => newIntervention({ who: 'ada', action: 'panic', target: '' }, Date.now());

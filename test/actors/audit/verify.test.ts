@@ -11,8 +11,9 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
-import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { entryOf, hashOf, opened, sealed } from '#actors/audit/entry.ts';
+import listTask from '#actors/audit/list-task.ts';
 import { crypto } from '#native/crypto.ts';
 import { encodeGenesis } from '#proto/genesis.ts';
 import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
@@ -258,4 +259,21 @@ test('verify names the first entry that a rotated log should have kept', async (
   write([third!.replace('ada', 'eve'), ...rest]);
   renameSync(file, path.join(folder, '000000000003.jsonl'));
   expect((await verify()).err).toContain('entry 3 has a signature that does not fit');
+});
+
+test('a long file is continued, listed and verified without becoming one string', async () => {
+  const long = (seq: number) => ({ ...entryOf(deed(), seq, 'n1'), reason: '€'.repeat(100_000) });
+  const first = await openLog(folder);
+  await first.append(Array.from({ length: 10 }, (_, k) => long(COUNT + 1 + k)));
+  await first.close();
+  appendFileSync(file, '{"seq');
+  using decoding = vi.spyOn(Buffer.prototype, 'toString');
+  const log = await openLog(folder);
+  expect(log).toMatchObject({ lastSeq: 15, tornBytes: 5 });
+  await writeEntries(log, 16, 1);
+  await log.close();
+  const listed = await listTask({ folder, before: 0, limit: 7 });
+  expect(listed.map(({ seq }) => seq)).toEqual([16, 15, 14, 13, 12, 11, 10]);
+  expect((await verify()).out).toMatch(/^16 entries are whole/);
+  expect(decoding.mock.results.some(({ value }) => value.length > 1_000_000)).toBe(false);
 });
