@@ -98,6 +98,7 @@ test('a validator that was late once is not silent, and what was known a moment 
   expect(silentIn(frame(0, []), frame(2, ['v1']))).toEqual([]);
   expect(silentIn(frame(0, ['v1']), frame(3, []), frame(6, ['v1']))).toEqual([]);
   expect(silentIn(frame(0, ['v1']), frame(3, null), frame(6, ['v1', 'v2']))).toEqual(['v1']);
+  expect(silentIn(frame(0, ['v1']), frame(20, ['v1', 'v2']))).toEqual(['v1']);
   expect(steady(frame(2, null, null), [frame(0, [])])).toEqual(frame(2, []));
   expect(steady(frame(20, null, null), [frame(0, [])])).toEqual(frame(20, null, null));
 });

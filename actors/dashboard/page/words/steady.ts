@@ -28,8 +28,9 @@ export const steady = <F extends Frame>(now: F, before: readonly F[]): F => {
     ]),
   ) as F;
   if (known.consensus === null) return known;
+  // With a long `api.liveMs`, no earlier frame is recent.
   const silent = known.consensus.silent.filter((name) =>
-    isSilent(name, [...recent, now], now.atMs),
+    isSilent(name, [...before, now], now.atMs),
   );
   return { ...known, consensus: { ...known.consensus, silent } };
 };
