@@ -22,7 +22,12 @@ const topics = z
 const embedded = z
   .strictObject({
     driver: z.literal('embedded').default('embedded').describe('The implementation of the bus'),
-    partitions: z.int().min(1).max(64).default(3).describe('Partitions of each topic'),
+    partitions: z
+      .int()
+      .min(1)
+      .max(64)
+      .default(3)
+      .describe('Partitions of each topic; lowering it removes none from a bus that has been used'),
     recordBytesMax,
     topicBytesMax: z
       .int()

@@ -143,6 +143,9 @@ export const openLog = (file: string) => {
   const ends = store.statement<[], { topic: string; partition: number; end: number }>(
     'SELECT topic, part AS partition, next AS end FROM ends',
   );
+  const partitions = store.statement<[], { count: number }>(
+    'SELECT coalesce(max(part) + 1, 0) AS count FROM (SELECT part FROM ends UNION SELECT part FROM marks)',
+  );
   const mark = store.statement<[string, string, number, number]>(
     `INSERT INTO marks VALUES (?, ?, ?, ?) ON CONFLICT (topic, grp, part)
      DO UPDATE SET next = max(next, excluded.next)`,
@@ -159,6 +162,8 @@ export const openLog = (file: string) => {
       end.run(topic, partition, offset + 1, size);
     },
     ends: () => ends.all(),
+    /** The number of partitions that records or marks refer to. */
+    partitions: (): number => partitions.get()!.count,
     read: readingOf(store),
     mark: (topic: string, group: string, positions: readonly number[]) => {
       for (const [part, next] of positions.entries()) mark.run(topic, group, part, next);

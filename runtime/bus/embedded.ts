@@ -267,11 +267,10 @@ const recordAt = ({ next, log }: Book, topic: string, place: BusPosition): Recor
 const bookOf = (settings: EmbeddedSettings): Book => {
   const log = openLog(settings.file);
   const { topics } = settings;
-  const stored = log.ends();
-  // The partition count never shrinks, because the records in the removed partitions would never be read.
-  const partitions = Math.max(settings.partitions, ...stored.map(({ partition }) => partition + 1));
+  // The partition count never shrinks, because records would stay unread, and consumers would take the topic for another one.
+  const partitions = Math.max(settings.partitions, log.partitions());
   const next = new Map(topics.map((topic) => [topic, new Array<number>(partitions).fill(0)]));
-  for (const { topic, partition, end } of stored) {
+  for (const { topic, partition, end } of log.ends()) {
     const known = next.get(topic);
     if (known !== undefined) known[partition] = end;
   }

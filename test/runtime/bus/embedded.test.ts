@@ -142,6 +142,17 @@ test('fewer partitions in the settings hide no records that are in the log', asy
   await bus.close();
 });
 
+test('fewer partitions in the settings make no consumer read its topic again', async () => {
+  const before = open('narrowed', undefined, undefined, 64);
+  await before.publish([large]);
+  const { ends } = await before.ends('a', 'g');
+  await before.commit('a', 'g', ends);
+  await before.close();
+  const bus = open('narrowed');
+  expect(await bus.fetch('a', 'g', ends, 10)).toMatchObject({ records: { length: 0 } });
+  await bus.close();
+});
+
 test('a reader reaches the end of a partition whose records have all been deleted', async () => {
   const bus = open('emptied', 50_000);
   await bus.publish([{ ...large, key: 'y' }, large, large]);
