@@ -110,7 +110,7 @@ export type Habits = {
   readonly tunnels: Tunnels;
   readonly customs: Customs;
   readonly reading?: Reading;
-  /** By flow, the newest findings in this recording. They are repeated if it is interrupted, because they may be unpublished. */
+  /** By flow, the newest findings in this source. They are repeated if it is interrupted, because they may be unpublished. */
   readonly found: Lru<string, readonly Accusation[]>;
   /** The latest end of a flow in capture time, s. */
   newestS: number;
@@ -380,7 +380,7 @@ export const judgeHabits = (config: MathConfig, habits: Habits, batch: Flows): A
     const hasJumped = tick(habits.hosts.clock, contact);
     habits.newestS = hasJumped ? contact.endedS : Math.max(habits.newestS, contact.endedS);
     const found = judgeContact(config, habits, contact, row);
-    if (found.length > 0 && habits.reading?.isRecorded === true) {
+    if (found.length > 0) {
       touch(habits.found, flowKey(contact), found, FOUND_MAX);
     }
     accusations.push(...found);

@@ -281,8 +281,8 @@ test('one I/O error does not cost the habits, and a lasting one does not prevent
   expect((await shortOfFiles(folder, () => live(folder), 'EIO')).warnings).toHaveLength(1);
 });
 
-test('the findings of an interrupted recording come again, as they may be unpublished', async () => {
+test('the findings of an interrupted source come again, as they may be unpublished', async () => {
   const all = calls(20, 60);
   expect(await foundBy([all, RECORDED], [all, RECORDED], [all, WHOLE])).toEqual([1, 1, 1]);
-  expect(await foundBy([all], [all])).toEqual([1, 0]);
+  expect(await foundBy([all], [all])).toEqual([1, 1]);
 });
