@@ -111,7 +111,7 @@ const onlyVectors = (batch: FlowBatch): FlowBatch => {
   return { count: good.length, vectors, columns };
 };
 
-/** Whether a batch is the last of its file (`flush`), and the last of the whole source (`end`). */
+/** Whether a batch is the last of its file or before a silence (`flush`), and the last of the whole source (`end`). */
 type Ending = { readonly flush: boolean; readonly end: boolean };
 const GOES_ON: Ending = { flush: false, end: false };
 

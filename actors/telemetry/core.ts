@@ -8,7 +8,7 @@ import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { TelemetryConfig } from './config.ts';
 import type { telemetry } from './protocol.ts';
 import { isStream } from './recording.ts';
-import { isLong, type Silence, silenceAfter, TICK_MS, untilUsOf } from './silence.ts';
+import { hasWholeSeconds, isLong, isWatched, TICK_MS } from './silence.ts';
 
 /** What io read: packets, or rows of a flow table. */
 export type SourceBatch =
@@ -45,8 +45,6 @@ export type Self =
       /** `fileEnd` marks the last batch of a file, and `end` the last batch of the source. */
       readonly fileEnd: boolean;
       readonly end: boolean;
-      /** See `Step`. */
-      readonly isCaughtUp?: boolean | undefined;
     }
   /** The position at the end of a file has been saved. */
   | { readonly kind: 'settled'; readonly epoch: number; readonly more: boolean }
@@ -92,10 +90,9 @@ export type State = {
   isEnding: boolean;
   progressAtMs: number;
   /** The time since the last record, while it may have to be announced. */
-  silence: Silence | undefined;
+  silentMs: number | undefined;
   /** The empty batches of rows that have announced a silence in this epoch. The position of a stream must not count them. */
   silences: number;
-  isCaughtUp: boolean;
 };
 
 const idle = (config: TelemetryConfig): State => ({
@@ -111,16 +108,15 @@ const idle = (config: TelemetryConfig): State => ({
   isBeginning: false,
   isEnding: false,
   progressAtMs: 0,
-  silence: undefined,
+  silentMs: undefined,
   silences: 0,
-  isCaughtUp: false,
 });
 
 const begin = (state: State, fx: Fx): void => {
   fx.cancel('resume');
   // Batches still in flight belong to the previous epoch.
   state.epoch = 0;
-  state.silence = undefined;
+  state.silentMs = undefined;
   state.inFlight.length = 0;
   if (state.isBeginning || state.isEnding) return;
   state.isBeginning = true;
@@ -173,25 +169,17 @@ const onBegan = (state: State, message: Extract<Self, { kind: 'began' }>, fx: Fx
 const NO_BYTES = NO_PACKETS.packets;
 const NO_ROWS = { shape: 'rows', count: 0, vectors: NO_BYTES, columns: NO_BYTES } as const;
 
-const tickLater = ({ silence }: State, fx: Fx): void => {
-  if (silence !== undefined) fx.after(TICK_MS, { kind: 'silenceDue' }, 'silence');
-};
+const tickLater = (fx: Fx): void => fx.after(TICK_MS, { kind: 'silenceDue' }, 'silence');
 
-/** Flows need one announcement, which closes the windows. A pipe needs more, so that its open flows time out. */
+/** Announces a long silence once. Even a batch that closes no windows causes the position of a stream to be saved. */
 const onSilenceDue = (state: State, fx: Fx): void => {
-  const { silence, config } = state;
-  if (silence === undefined || state.fileEnded || state.isEnding) return;
-  tickLater(state, fx);
+  if (state.silentMs === undefined || state.fileEnded || state.isEnding) return;
   // While batches are in flight, the source may not have been asked for more.
-  if (state.inFlight.length > 0) return;
-  silence.lastedMs += TICK_MS;
-  if (!isLong(silence, config)) return;
-  const silentUntilUs = untilUsOf(silence, config);
-  if (silentUntilUs === undefined) {
-    state.silence = undefined;
-    state.silences += 1;
-    handOut(state, NO_ROWS, true, false, fx);
-  } else if (state.isCaughtUp) handOut(state, { ...NO_PACKETS, silentUntilUs }, false, false, fx);
+  if (state.inFlight.length === 0) state.silentMs += TICK_MS;
+  if (!isLong(state.silentMs, state.config)) return tickLater(fx);
+  state.silentMs = undefined;
+  state.silences += 1;
+  handOut(state, NO_ROWS, hasWholeSeconds(state.config.source), false, fx);
 };
 
 const onRead = (state: State, message: Extract<Self, { kind: 'read' }>, fx: Fx): void => {
@@ -201,10 +189,9 @@ const onRead = (state: State, message: Extract<Self, { kind: 'read' }>, fx: Fx):
   if (message.batch.count > 0 || message.fileEnd || 'silentUntilUs' in message.batch) {
     handOut(state, message.batch, message.fileEnd, message.end, fx);
   }
-  state.isCaughtUp = message.isCaughtUp === true;
-  if (message.batch.count > 0 && !state.isRecorded) {
-    state.silence = silenceAfter(state.config, message.batch);
-    tickLater(state, fx);
+  if (message.batch.count > 0 && !state.isRecorded && isWatched(state.config.source)) {
+    state.silentMs = 0;
+    tickLater(fx);
   }
   readOn(state, fx);
 };

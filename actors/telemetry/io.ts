@@ -149,11 +149,11 @@ export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
         const from = reading;
         const step = await from.next();
         if (from !== reading) return;
-        const { batch, fileEnd, account, isCaughtUp } = step;
+        const { batch, fileEnd, account } = step;
         last = step;
         if (account !== undefined) accounts.push(account);
         const isLast = step.end ?? (position?.done.length ?? 0) + (step.files ?? 1) >= files.length;
-        deliver({ kind: 'read', epoch, batch, fileEnd, end: fileEnd && isLast, isCaughtUp });
+        deliver({ kind: 'read', epoch, batch, fileEnd, end: fileEnd && isLast });
         if (!fileEnd || !isLast || accounts.length < files.length) return;
         const text = uselessness(accounts);
         if (text !== undefined) deliver({ kind: 'useless', text });

@@ -14,8 +14,6 @@ export type Reporter = {
 export type Step = {
   readonly batch: SourceBatch;
   readonly fileEnd: boolean;
-  /** For a pipe of packets: its writer captures the present, and shows no sign of holding packets back. */
-  readonly isCaughtUp?: boolean | undefined;
   /** For tables: whether this is the last step, and the position reached. */
   readonly end?: boolean;
   readonly mark?: TableMark;

@@ -129,9 +129,6 @@ const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to
   to.log('info', 'capture read', { file: file.name, packets, notIp, malformed });
 };
 
-/** A pipe whose packets are never this close to the present carries a recording, whose results must not depend on its writer's pauses. */
-const PRESENT_US = 60e6;
-
 export async function* captureSteps(
   file: SourceFile,
   opened: OpenFile,
@@ -156,7 +153,6 @@ export async function* captureSteps(
   );
   const count = counting(reader.counts, report);
   const watch = watchingFlaws(file.path, reader.counts, report);
-  let isLive = false;
   let head = new Uint8Array(0);
   for await (const chunk of opened.chunks()) {
     if (head.length < FOREIGN_BYTES) {
@@ -167,11 +163,8 @@ export async function* captureSteps(
     if (chunk !== DUE) continue;
     count();
     watch();
-    const { batch, truncated } = reader.end();
-    isLive ||= Math.abs(Date.now() * 1e3 - reader.lastUs()) < PRESENT_US;
-    // A writer that stops within a record has more in its buffer, as tcpdump has without -U.
-    const isCaughtUp = isLive && !truncated;
-    if (batch !== undefined || isLive) yield { batch: batchOf(batch), fileEnd: false, isCaughtUp };
+    const begun = reader.end().batch;
+    if (begun !== undefined) yield { batch: batchOf(begun), fileEnd: false };
   }
   const { batch, truncated } = reader.end();
   const damage = damageOf(reader, opened, truncated);

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/telemetry/config.ts';
 import { type Commands, core, type Self, type SourceBatch } from '#actors/telemetry/core.ts';
-import { PACKET, recordsOf } from '#proto/flow-batch.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
 
 const packets = (count: number): SourceBatch => ({
@@ -210,8 +209,8 @@ const watched = (source: object, isRecorded = false) => {
     return step({ kind: 'silenceDue' });
   };
   return {
-    give: (batch: SourceBatch, isCaughtUp = false) =>
-      step({ kind: 'read', epoch: 7, batch, fileEnd: false, end: false, isCaughtUp }),
+    give: (batch: SourceBatch) =>
+      step({ kind: 'read', epoch: 7, batch, fileEnd: false, end: false }),
     pass: (seq: number) => send({ kind: 'passed', epoch: 7, seq, lastSeq: 0 }),
     wait: (seconds: number) => Array.from({ length: seconds }, tick).flat(),
   };
@@ -220,19 +219,19 @@ const watched = (source: object, isRecorded = false) => {
 const LOG = { kind: 'zeek', path: 'conn.log' };
 
 test.each([
-  [{ kind: 'netflow' }, 6],
-  [LOG, 6],
-  [{ kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' }, 6],
-  [{ kind: 'postgres', url: 'postgres://reader@127.0.0.1/lab', table: 'flows' }, 10],
-])('a silence of %j closes the windows once', (source, seconds) => {
+  [{ kind: 'netflow' }, true],
+  [LOG, true],
+  [{ kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' }, true],
+  [{ kind: 'postgres', url: 'postgres://reader@127.0.0.1/lab', table: 'flows' }, false],
+])('a silence of %j is announced once, and closes the windows: %s', (source, flush) => {
   const { give, pass, wait } = watched(source);
   for (const seq of [1, 2]) {
     give(ROW);
     expect(wait(60)).toEqual([]);
     pass(seq);
-    expect(wait(seconds - 1)).toEqual([]);
+    expect(wait(5)).toEqual([]);
   }
-  expect(wait(1)).toMatchObject([{ kind: 'rows', count: 0, flush: true, end: false }]);
+  expect(wait(1)).toMatchObject([{ kind: 'rows', count: 0, flush, end: false }]);
   pass(3);
   expect(wait(60)).toEqual([]);
 });
@@ -251,24 +250,10 @@ test('a silence saves the position of a stream, and does not move it', () => {
 test.each([
   [{ ...LOG, follow: false }, true],
   [{ kind: 'flows', path: '-' }, false],
+  [{ kind: 'pcap', path: '-' }, false],
 ])('a pause of %j is no silence', (source, isRecorded) => {
   const { give, pass, wait } = watched(source, isRecorded);
   give(ROW);
   pass(1);
-  expect(wait(60)).toEqual([]);
-});
-
-test('the time of a silent pipe runs on from its last packet, unless its writer holds packets back', () => {
-  const { give, pass, wait } = watched({ kind: 'pcap', path: '-' });
-  const bytes = new Uint8Array(PACKET.size);
-  PACKET.set.timeUs(recordsOf(bytes), 0, 100e6);
-  give({ shape: 'packets', count: 1, packets: bytes }, true);
-  pass(1);
-  expect(wait(6)).toMatchObject([{ silentUntilUs: 103e6, flush: false }]);
-  pass(2);
-  give(packets(0), true);
-  expect(wait(1)).toMatchObject([{ silentUntilUs: 104e6 }]);
-  pass(3);
-  give(packets(0), false);
   expect(wait(60)).toEqual([]);
 });

@@ -85,24 +85,6 @@ test('a pipe is counted and warned of while it runs, and no packet is counted tw
   }
 });
 
-test.each([
-  ['the present', 0, undefined, true],
-  ['the present that stops within a record', 0, -1, false],
-  ['a recording', 600_000, undefined, false],
-])('a pipe of %s says whether it has caught up', async (_, ageMs, end, isCaughtUp) => {
-  const timeUs = (Date.now() - ageMs) * 1e3;
-  const chunks = async function* () {
-    yield* [pcap(DATAGRAMS.map((frame) => ({ timeUs, frame }))).subarray(0, end), DUE];
-  };
-  const pipe = { name: '-', path: '-', bytes: 0, modifiedMs: 0, isPipe: true };
-  const opened = { chunks, fault: vi.fn(), error: vi.fn(), close: vi.fn() };
-  const steps = captureSteps(pipe, opened, 0, BATCH, newMemory([]), {
-    emit: vi.fn(),
-    log: vi.fn(),
-  });
-  expect((await Array.fromAsync(steps)).some((step) => step.isCaughtUp)).toBe(isCaughtUp);
-});
-
 /** Makes ten seconds pass between any two polls. */
 const hurry = (): void => {
   let nowMs = 0;
