@@ -32,8 +32,8 @@ export const learnRate = (domain: Domain, numbers: Float64Array, atUs: number): 
 };
 
 /**
- * Returns the rate of a flow. In doubt it is the higher one, because samples must not pass for complete flows. Both interfaces count,
- * because the answers come in where the flow has left, and it would look unanswered if they are sampled there.
+ * Returns the rate of a flow. Both interfaces count, because it would look unanswered if its answers are sampled where it has left. The
+ * rates of other interfaces are a last resort, because the complete flows of a busy UDP server are a flood if they pass for samples.
  */
 export const rateOf = (domain: Domain, numbers: Float64Array): number => {
   const own = samplingIn(numbers);
@@ -42,9 +42,9 @@ export const rateOf = (domain: Domain, numbers: Float64Array): number => {
   const common = samplingOf(domain, Number.isNaN(sampler) ? undefined : sampler);
   if (domain.interfaces === undefined || sampler > 0) return common;
   const { rates, highest } = domain.interfaces;
-  const unknown = Math.max(common, highest);
-  const [ingress, egress] = [numbers[N.ingress]!, numbers[N.egress]!];
+  const usual = common > 1 || domain.samplings.has(0) ? common : 0;
   // Interface 0 stands for the router itself, or for a packet that it has dropped.
-  const [from, to] = [ingress === 0 ? egress : ingress, egress === 0 ? ingress : egress];
-  return Math.max(rates.get(from) ?? unknown, rates.get(to) ?? unknown);
+  const rateAt = (link: number): number => (link > 0 ? (rates.get(link) ?? usual) : 0);
+  const known = Math.max(rateAt(numbers[N.ingress]!), rateAt(numbers[N.egress]!));
+  return known || Math.max(common, highest);
 };

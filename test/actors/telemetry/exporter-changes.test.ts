@@ -133,9 +133,18 @@ test('a flow gets the higher rate of its two interfaces, until the router restar
   const { send, rates } = router();
   const templates = [TEMPLATE, set(2, template(257, ROUTED))];
   send(0, 900, ...templates, ...RATES.flatMap((rate, k) => option(10, [34, 4], [k + 1, rate])));
-  send(1, 904, routed(2, 3), routed(3, 2), routed(3, 4), routed(3, 0), routed(3, 9), FLOW);
+  send(1, 904, routed(2, 3), routed(3, 2), routed(3, 4), routed(3, 0), routed(8, 9), FLOW);
   send(120, 0, ...templates, routed(2, 3));
   expect(rates()).toEqual([100, 100, 1, 1, 1_000, 1_000, 1]);
+});
+
+test('the sampling of one interface does not turn the complete flows of others into samples', () => {
+  const { send, rates } = router();
+  const options = RATES.flatMap((rate, k) => option(10, [34, 4], [k + 1, rate]));
+  send(0, 0, set(2, template(257, ROUTED)), ...options, routed(3, 9));
+  send(1, 5, ...option(149, [34, 4], [1, 1]), routed(8, 9), routed(1, 9));
+  send(2, 8, ...option(149, [34, 4], [1, 50]), routed(9, 3), routed(3, 0));
+  expect(rates()).toEqual([1, 1, 1_000, 50, 1]);
 });
 
 test('NetFlow v9 announces the rate of an interface by its scope', () => {
