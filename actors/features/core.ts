@@ -296,7 +296,9 @@ const onRows = (state: State, message: Rows, fx: Fx): void => {
     if (isFlow) packets += FLOW.get.packets(view, row);
     while (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
   }
-  if (message.flush) flushWindows(state.windows);
+  // A silent stream may only have stalled, so its time has not passed beyond the end of its last second.
+  const nowUs = state.isRecorded || message.end ? undefined : (state.windows.second + 1) * 1e6;
+  if (message.flush) flushWindows(state.windows, nowUs);
   // Only the windows need the login hashes. They are removed because the engines may run on other machines.
   const columns = withoutLogins(message.columns, message.count);
   const flows = { count: message.count, vectors, columns };

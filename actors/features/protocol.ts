@@ -34,7 +34,7 @@ export const features = address('features', {
     form,
     capture: str,
     isRecorded: optional(bool),
-    /** The file ends here, or a stream has fallen silent after a whole second and may go on in this epoch. The open windows are finished. */
+    /** The file ends here, or a stream has fallen silent after a whole second and may go on in this epoch. That second is closed. */
     flush: bool,
     end: bool,
   },

@@ -287,9 +287,9 @@ const rememberStep = ({ history, sources, destinations, second }: Windows): void
   if (second > 0) remember(history, sources, destinations, second);
 };
 
-/** The source has ended or fallen silent: makes the records of what is still open. */
-export const flushWindows = (windows: Windows): void => {
-  closeSecond(windows);
+/** The source has ended or fallen silent: makes the records of what is still open, except for what is too fresh at `nowUs`. */
+export const flushWindows = (windows: Windows, nowUs?: number): void => {
+  closeSecond(windows, nowUs);
   rememberStep(windows);
 };
 

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { config } from '#actors/features/config.ts';
 import { core, type Self, type State } from '#actors/features/core.ts';
 import { type Batch, captureReader } from '#actors/telemetry/capture/reader.ts';
+import { rowsOf } from '#actors/telemetry/exporters/rows.ts';
 import { flowReader } from '#actors/telemetry/flows/reader.ts';
 import { EXCHANGE } from '#proto/exchange.ts';
 import {
@@ -16,6 +17,7 @@ import {
   floatsOf,
   isVector,
   recordsOf,
+  TCP_FLAG,
   vectorAt,
   WINDOW,
   WINDOWS_MAX,
@@ -313,4 +315,24 @@ test('a silence brings out the windows and flows that the next packet would, and
   expect(after(silences.slice(0, 1))).toMatchObject({ windows, flows: [] });
   expect(after(silences)).toMatchObject({ windows, flows });
   expect(after([...silences, next])).toEqual({ windows, flows, gaps });
+});
+
+test('a pause of a stream leaves a client its time to use new connections', () => {
+  const { timeUs } = scan(1)[0]!;
+  const way = { packets: 3, bytes: 120, flags: TCP_FLAG.syn | TCP_FLAG.ack | TCP_FLAG.fin };
+  const addresses = new Uint8Array(32).fill(32, 0, 16).fill(33, 16);
+  const flows = Array.from({ length: 150 }, (_, k) => ({
+    ...{ addresses, sourcePort: 40_000 + k, destinationPort: 443, protocol: 6, sampling: 1 },
+    ...{ icmpType: 0, icmpCode: 0, forward: way, backward: way },
+    ...{ firstUs: timeUs, lastUs: timeUs + 1_000, isTimeUnknown: false },
+  }));
+  const { count, vectors, columns } = rowsOf(flows, 1);
+  const windowsAt = (ending: { end: boolean; isRecorded?: boolean }): number => {
+    const head = { kind: 'rows', epoch: 1, seq: 1, capture: 'netflow', flush: true } as const;
+    const { effects } = run([{ ...head, count, vectors: bytesOf(vectors), columns, ...ending }]);
+    return toldTo(effects, 'rules')[0]!.windows;
+  };
+  const all = windowsAt({ end: true });
+  expect(windowsAt({ end: false, isRecorded: true })).toBe(all);
+  expect(windowsAt({ end: false })).toBe(all - 1);
 });
