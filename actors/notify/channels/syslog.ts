@@ -45,9 +45,13 @@ const sendDatagram = async (
 };
 
 /** Tries each address of the name in turn, as TCP does, because a server may listen in only one address family. */
-const sendUdp = async ({ host, port }: SyslogEndpoint, bytes: Buffer): Promise<void> => {
+const sendUdp = async (
+  { host, port }: SyslogEndpoint,
+  bytes: Buffer,
+  signal: AbortSignal,
+): Promise<void> => {
   let last: unknown;
-  for (const address of await lookup(host, { all: true })) {
+  for (const address of await Promise.race([lookup(host, { all: true }), ended(signal)])) {
     try {
       return await sendDatagram(address, port, bytes);
     } catch (fault) {
@@ -63,9 +67,9 @@ const sendTcp = async (
   signal: AbortSignal,
 ): Promise<void> => {
   const socket = connect({ ...place, allowHalfOpen: true });
+  let isWritten = false;
   try {
     const taken = new Promise<void>((resolve, reject) => {
-      let isWritten = false;
       socket.on('error', reject);
       socket.on('end', () => {
         if (isWritten) resolve();
@@ -78,6 +82,9 @@ const sendTcp = async (
       });
     });
     await Promise.race([taken, ended(signal)]);
+  } catch (fault) {
+    // The timeout may end before `LINGER_MS`. Each retry of a written message would then arrive as another copy.
+    if (!isWritten || !signal.aborted) throw fault;
   } finally {
     socket.destroy();
   }
@@ -93,7 +100,7 @@ export const syslog =
       const bytes = Buffer.from(syslogLine(notice, { facility, format, host: hostname(), node }));
       const place = { host, port };
       if (transport === 'tcp') await sendTcp(place, bytes, ending);
-      else await Promise.race([sendUdp(place, bytes), ended(ending)]);
+      else await sendUdp(place, bytes, ending);
       return { outcome: 'delivered', detail: `sent by ${transport}; syslog confirms nothing` };
     } catch (fault) {
       return failure(fault, timeoutMs);

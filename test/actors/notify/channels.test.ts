@@ -331,3 +331,17 @@ test('CEF without a free file descriptor is a failed attempt, and no crash', asy
     detail: `EMFILE: too many open files, open '${new URL('../../../package.json', import.meta.url)}'`,
   });
 });
+
+test('a datagram that was sent to syslog is delivered even with the shortest timeout', async () => {
+  const server = createSocket('udp4').bind(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const settings = { host: '127.0.0.1', port: server.address().port, timeoutMs: 100 };
+  expect((await sendBy('syslog', settings)).outcome).toBe('delivered');
+});
+
+test('a syslog server that keeps the connection open beyond the timeout has the message', async () => {
+  const { port } = await tcpReceiver(() => undefined, true);
+  const settings = { host: '127.0.0.1', port, transport: 'tcp', timeoutMs: 1000 };
+  expect((await sendBy('syslog', settings)).outcome).toBe('delivered');
+});
