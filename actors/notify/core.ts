@@ -23,7 +23,7 @@ import { watchQuorum } from './committee.ts';
 import type { NotifyConfig } from './config.ts';
 import { beginAt, isHistory, noteAttempt } from './first-start.ts';
 import { hear } from './hear.ts';
-import { tellDue } from './matters.ts';
+import { bringForward, tellDue } from './matters.ts';
 import { forgetClosed, forgetRemoved, newLine, pump, sent } from './outbox.ts';
 import {
   type Commands,
@@ -74,6 +74,7 @@ const opened = (
   state.openedMs = steady(state, clockMs);
   forgetClosed(state, fx);
   forgetRemoved(state);
+  bringForward(state);
   state.seq = Math.max(0, ...[...kept.queue.keys()].map(Number));
   state.durableSeq = state.seq;
   for (const topic of HEARD) {

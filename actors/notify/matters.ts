@@ -36,6 +36,14 @@ const dueOf = (matter: Matter, state: State, atMs: number): number => {
   return matter.dueMs || Math.max(matter.toldMs + repeatMs, soonMs);
 };
 
+/** Stored due times may come from a longer `repeatMs` or `gatherMs` than this start has. */
+export const bringForward = (state: State): void => {
+  for (const [key, matter] of state.kept.matters) {
+    const dueMs = dueOf({ ...matter, dueMs: 0 }, state, matter.changedMs);
+    if (!matter.isOver && dueMs < matter.dueMs) keep(state, 'matters', key, { ...matter, dueMs });
+  }
+};
+
 /** Whether the matter has been reported and needs no recovery message. One that does is kept, even for days. */
 const isDone = ({ kind, dueMs }: Matter): boolean =>
   dueMs === 0 && kind !== 'agent-silent' && kind !== 'no-quorum';

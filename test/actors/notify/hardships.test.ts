@@ -349,3 +349,25 @@ test('a rise in severity does not wait for a long gatherMs', () => {
   pass(10_000);
   expect(sent.map(({ severity }) => severity)).toEqual([6, 9]);
 });
+
+test('a lower repeatMs also applies to an update that already waits', () => {
+  const before = notifier({ repeatMs: 24 * 60 * MINUTE_MS });
+  for (const id of ['p1', 'p2']) {
+    before.hear('policyAcks', answerOf('edge-1', id, 'missing-program', 'no nft'));
+    before.pass(10_000);
+  }
+  const after = notifier({ repeatMs: 3 * MINUTE_MS }, before.disk, MINUTE_MS);
+  after.pass(MINUTE_MS);
+  expect(after.sent).toEqual([]);
+  after.pass(2 * MINUTE_MS);
+  expect(after.sent).toMatchObject([{ change: 'changed' }]);
+});
+
+test('a lower gatherMs also applies to a first message that already waits', () => {
+  const before = notifier({ gatherMs: 10 * MINUTE_MS });
+  before.commit(detection(6));
+  before.pass(10_000);
+  const after = notifier({}, before.disk, MINUTE_MS);
+  after.pass(10_000);
+  expect(after.sent).toMatchObject([{ change: 'new' }]);
+});
