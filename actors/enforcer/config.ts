@@ -164,7 +164,9 @@ const settings = z.strictObject({
     .int()
     .min(100)
     .default(30_000)
-    .describe('How often the firewall is compared with the committed policies'),
+    .describe(
+      'How often the firewall is compared with the committed policies; at least once a minute while one of them is a rate limit',
+    ),
   tickMs: z
     .int()
     .min(10)

@@ -14,6 +14,7 @@ import { resumeAt } from '#runtime/bus/resuming.ts';
 import { commitMark, done, subscription } from '#runtime/bus/subscription.ts';
 import { ackPublisher, postAcks, published } from './acks/posting.ts';
 import { NO_PACKETS } from './backends/backend.ts';
+import { SILENT_MS } from './backends/regulars.ts';
 import { brakeAnswered, brakeChanged, engageBrake, releaseBrake } from './brake/messages.ts';
 import type { EnforcerConfig } from './config.ts';
 import { newHistory } from './guardrails/admission-history.ts';
@@ -129,7 +130,7 @@ const opened = (
   judgeHeldForHost(state, fx, atMs);
   postAcks(state, message.acks, fx);
   fx.after(config.tickMs, { kind: 'tick' }, 'tick');
-  fx.after(config.reconcileMs, { kind: 'reconcile' }, 'reconcile');
+  compareLater(state, fx, atMs);
   fx.after(config.surveyMs, { kind: 'survey' }, 'survey');
   pollUpdates(state, fx);
   showLevels(state, fx, atMs);
@@ -178,13 +179,20 @@ const archiveEnded = ({ registry }: State, fx: Fx, atMs: number): void => {
   }
 };
 
+/** A flooder looks silent while it is limited. If no reading showed that, it would count as a regular sender when its limit expires. */
+const compareLater = ({ config, registry }: State, fx: Fx, atMs: number): void => {
+  const hasLimit = allDesired(registry, atMs).some(({ rule }) => rule.action === 'rate_limit');
+  const waitMs = hasLimit ? Math.min(config.reconcileMs, SILENT_MS) : config.reconcileMs;
+  fx.after(waitMs, { kind: 'reconcile' }, 'reconcile');
+};
+
 const compare = (state: State, fx: Fx, atMs: number): void => {
   // The backend still has the policies that expired since the last tick, and they would count as foreign changes.
   expire(state, expired(state.registry, atMs), fx, atMs);
   state.readBackMs = undefined;
   state.comparedAtMs = atMs;
   fx.io('reconcile', allDesired(state.registry, atMs));
-  fx.after(state.config.reconcileMs, { kind: 'reconcile' }, 'reconcile');
+  compareLater(state, fx, atMs);
 };
 
 const step = (state: State, message: Self, fx: Fx, atMs: number): void => {

@@ -10,7 +10,7 @@ export const TALKER_MS = 600_000;
 /** How long a sender must have been active to count as regular. An attack is detected within seconds. */
 export const REGULAR_MS = 300_000;
 /** A longer silence resets a sender's age. A flooder is recorded before its limit starts and after it ends, but not in between. */
-const SILENT_MS = 60_000;
+export const SILENT_MS = 60_000;
 export const CLIENT_MS = 3_600_000;
 
 export const regulars = () => {

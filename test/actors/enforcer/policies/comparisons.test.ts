@@ -160,3 +160,20 @@ test('the retry of a failed policy does not change what is said of the others', 
   const { outcomes } = await reconcile(backend, desired, () => block.committedMs);
   expect(outcomes.map(({ reason }) => reason)).toEqual(['noop', 'noop']);
 });
+
+test.each([
+  ['rate_limit', 900_000, 60_000],
+  ['rate_limit', 30_000, 30_000],
+  ['drop', 900_000, 900_000],
+] as const)(
+  'with a %s in force and a reconcileMs of %i, the firewall is read again after %i ms',
+  (action, reconcileMs, delayMs) => {
+    const core = createCore(crypto);
+    const state = core.init(config.parse({ reconcileMs }));
+    const entry = entryOf({ action, target: { ips: ['192.0.2.7'] } });
+    state.registry.entries.set(entry.id, { ...entry, status: 'applied' });
+    const fx = recorder<Self, Commands>();
+    core.step(state, { kind: 'reconcile' }, fx, entry.committedMs);
+    expect(fx.take().findLast(({ key }) => key === 'reconcile')).toMatchObject({ delayMs });
+  },
+);
