@@ -20,6 +20,8 @@ const SLABS = 65;
 export type LayoutCopy = {
   readonly message: (to: Address, message: Message) => Message;
   readonly answer: (to: Address, kind: string, answer: object) => object;
+  /** The size of the last copy's record and of all the slabs that it took. */
+  readonly lastBytes: () => number;
 };
 
 /** The copy takes what fits the defaults, and more if the system's `lanes` or `slabs` are larger. */
@@ -39,11 +41,13 @@ export const openLayoutCopy = ({
   const lane = new Lane(memory, { index: 0, from: 0, to: 0 }, wakers, pool);
   lane.receiver = 0; // Only a lane with a receiver may use the reserve.
   const out = new OutEnvelope(0, () => 1, false);
+  let lastBytes = 0;
   const received = <T extends object>(read: (body: number, kind: number) => T): T => {
     lane.publish();
     pool.endStep();
     const at = lane.peek();
     const copy = pool.detached(read(at + HEADER_WORDS, lane.i32[at + 1]! & KIND_MASK));
+    lastBytes = 4 * lane.i32[at]! + (pool.copied.length + pool.viewed.length) * pool.bytes;
     lane.take(at);
     lane.release();
     pool.settle();
@@ -52,6 +56,7 @@ export const openLayoutCopy = ({
     return copy;
   };
   return {
+    lastBytes: () => lastBytes,
     message: ({ declaration }, message) => {
       const protocol = compile(declaration);
       if (!protocol.send(lane, message, out, 1)) throw new RangeError(`${message.kind}: too large`);

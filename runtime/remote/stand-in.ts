@@ -21,6 +21,7 @@ import {
   MEMBER_ENDED,
   PROGRAM,
   plainItem,
+  tooLarge,
 } from './wire.ts';
 
 /** The interval for checking whether an ended actor's last messages have been sent. */
@@ -33,8 +34,6 @@ const placeOf = (layouts: ReturnType<typeof layoutsOf>, kind: string): number =>
 };
 
 const UNKNOWN = 'its node runs a release that does not know this message';
-const tooLarge = ({ length }: Uint8Array): string =>
-  `with ${length} bytes it is too large for another node, limit ${BODY_BYTES_MAX}`;
 
 /** Notifies the sender that the message was not handled. Otherwise, confirming a later delivery would confirm this one too. */
 const refuse = ({ mailbox }: Life, message: Received, failure: Declined, why: string): void => {

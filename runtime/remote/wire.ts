@@ -56,6 +56,8 @@ export const ITEMS_MAX = 4096;
 export const FRAME_BYTES_MAX = 33 << 20;
 /** The largest body that fits into a frame of its own. A lane takes more, because it limits each blob and not their sum. */
 export const BODY_BYTES_MAX = FRAME_BYTES_MAX - 128;
+export const tooLarge = ({ length }: Uint8Array): string =>
+  `with ${length} bytes it is too large for another node, limit ${BODY_BYTES_MAX}`;
 /** The memory overhead of a queued message, in addition to its body. */
 const ITEM_BYTES = 256;
 export const costOf = ({ body }: Pick<Item, 'body'>): number => ITEM_BYTES + body.length;

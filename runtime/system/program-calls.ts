@@ -1,5 +1,6 @@
 /** `system.ask`, `system.tell` and `system.deliver`, with which the program that runs a system sends to its actors. */
 import type { Declaration, DeliveryOf, QuestionOf, TellOf } from '#native/lanes/fields.ts';
+import { encodeNested } from '#native/lanes/nested.ts';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { err, type Result } from '#proto/result.ts';
 import type { Address, AnswerTo, AskFailure } from '../actor.ts';
@@ -10,6 +11,7 @@ import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from '../mailbox/router.ts';
 import { wantedOf } from '../mailbox/starting.ts';
 import type { SystemDeliveryOutcome } from '../outcomes.ts';
+import { BODY_BYTES_MAX, layoutsOf, tooLarge } from '../remote/wire.ts';
 import type { SystemSpec } from '../spec.ts';
 import type { Children } from './children.ts';
 import { type Found, indicesOf } from './directory.ts';
@@ -141,6 +143,13 @@ const firstOf = async (outcomes: readonly Promise<ProgramOutcome>[]): Promise<Pr
   return Promise.any(good).catch(({ errors }: AggregateError) => errors.at(-1) as ProgramOutcome);
 };
 
+/** Throws a RangeError for a message that no frame can hold, because its stand-in could only log and drop it. */
+const checkFrame = ({ declaration }: Address, message: Message): void => {
+  const layout = layoutsOf(declaration).find(({ kind }) => kind === message.kind)!;
+  const body = encodeNested(layout.kind, layout.message, message);
+  if (body.length > BODY_BYTES_MAX) throw new RangeError(`${layout.kind}: ${tooLarge(body)}`);
+};
+
 export const programCalls = (
   spec: SystemSpec,
   population: Population,
@@ -169,6 +178,9 @@ export const programCalls = (
     // A local actor handles the program's tell or question however it is declared. Another node would drop it or close the connection.
     const isAway = receivers.length > 0 && receivers.every(({ place }) => place.at !== undefined);
     if (isAway || verb === 'deliver') checkVerb(verbsOf(to.declaration), to, message.kind, verb);
+    // Only a message near the limit is worth another encoding.
+    const isLarge = copy.lastBytes() > 0.9 * BODY_BYTES_MAX;
+    if (isLarge && receivers.some(({ place }) => place.at !== undefined)) checkFrame(to, fields);
     return { fields, receivers };
   };
   return {

@@ -1,4 +1,4 @@
-/** What metrics and the console say of an actor on another node. */
+/** What metrics, the console and the program's calls say of an actor on another node. */
 import { expect, test } from 'vitest';
 import { OPERATIONS } from '#actors/api/requests/operations.ts';
 import { inspect } from '#runtime/cli/inspect.ts';
@@ -6,6 +6,7 @@ import type { Asking } from '#runtime/cli/verb.ts';
 import { topLines, topRows } from '#runtime/live/top-view.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { run, scriptedLine, who } from '../scripts.ts';
+import { to } from './obedient.ts';
 import { startPair } from './pair.ts';
 
 const openPair = () =>
@@ -62,4 +63,15 @@ test('inspect and top do not pass off the stand-in as the actor on another node'
   expect(topRows(numbers, undefined, 'name')).toContainEqual(
     expect.objectContaining({ path: 'far', at: 'away' }),
   );
+});
+
+test('a call of the program rejects if its message is too large for another node', async () => {
+  const module = new URL('./obedient.ts', import.meta.url);
+  const away = { at: 'away', thread: '.nodes' };
+  const children = [scriptedLine('far', away), { name: 'peer', module, ...away }];
+  const { home } = await startPair({ children });
+  const head = new Uint8Array(17 << 20);
+  const [bulk, why] = [{ head, tail: head }, 'too large for another node'];
+  await expect(home.ask(to('peer'), { kind: 'weigh', ...bulk })).rejects.toThrow(why);
+  await expect(home.deliver(to('peer'), { kind: 'job', ...bulk })).rejects.toThrow(why);
 });
