@@ -7,10 +7,11 @@ import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { HEADER_WORDS, KIND_MASK } from '#native/lanes/record.ts';
-import { createArena, SlabPool } from '#native/lanes/slab.ts';
+import { createArena, type SlabArena, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';
 import type { Address } from '../actor.ts';
-import { LANE_DEFAULTS, SLAB_DEFAULTS, type SystemSpec } from '../spec.ts';
+import { LANE_DEFAULTS, type LaneSettings, SLAB_DEFAULTS, type SystemSpec } from '../spec.ts';
+import { arenaFor } from '../system/shared-memory.ts';
 import { OutEnvelope } from './envelope.ts';
 import type { Message } from './message.ts';
 
@@ -24,20 +25,12 @@ export type LayoutCopy = {
   readonly lastBytes: () => number;
 };
 
-/** The copy takes what fits the defaults, and more if the system's `lanes` or `slabs` are larger. */
-export const openLayoutCopy = ({
-  lanes,
-  slabs,
-}: Pick<SystemSpec, 'lanes' | 'slabs'> = {}): LayoutCopy => {
+export type Sizes = { readonly [K in 'lanes' | 'slabs']?: SystemSpec[K] | undefined };
+
+const copyThrough = (arena: SlabArena, { words }: LaneSettings = LANE_DEFAULTS): LayoutCopy => {
   const wakers = openWakers(new SharedArrayBuffer(wakersBytes(1)));
-  const { count, bytes } = slabs ?? SLAB_DEFAULTS;
-  const slabBytes = Math.max(bytes, SLAB_DEFAULTS.bytes);
-  const slabsFor = (size: number): number => Math.ceil(size / slabBytes);
-  const ordinary = slabsFor(SLABS * SLAB_DEFAULTS.bytes);
-  // Ordinary slabs are used in turn, whereas the reserve takes memory only for a message with several large fields.
-  const reserve = { count: Math.max(SLABS, slabsFor(count * bytes)) - ordinary, actors: 1 };
-  const pool = new SlabPool(createArena(ordinary, slabBytes, 1, reserve), 0, wakers);
-  const memory = mappedMemory(laneBytes(Math.max(lanes?.words ?? 0, LANE_DEFAULTS.words)));
+  const pool = new SlabPool(arena, 0, wakers);
+  const memory = mappedMemory(laneBytes(words));
   const lane = new Lane(memory, { index: 0, from: 0, to: 0 }, wakers, pool);
   lane.receiver = 0; // Only a lane with a receiver may use the reserve.
   const out = new OutEnvelope(0, () => 1, false);
@@ -68,5 +61,31 @@ export const openLayoutCopy = ({
       if (!protocol.sendReply(lane, answer, out, to)) throw new RangeError(`${kind}: too large`);
       return received((body, k) => protocol.receiveReply(lane, body, k));
     },
+  };
+};
+
+/** The copy refuses what an actor of a system with these sizes cannot send, with the same error. */
+export const openExactCopy = ({ lanes, slabs }: Sizes = {}): LayoutCopy =>
+  copyThrough(arenaFor(slabs, 1, 1), lanes);
+
+/** The copy takes what fits a default lane and 32 MiB of slabs. Only for anything else does it allocate the system's own sizes. */
+export const openLayoutCopy = (sizes?: Sizes): LayoutCopy => {
+  const usual = copyThrough(createArena(SLABS, SLAB_DEFAULTS.bytes, 1));
+  let exact: LayoutCopy | undefined;
+  let last = usual;
+  const either = <T>(use: (copy: LayoutCopy) => T): T => {
+    try {
+      last = usual;
+      return use(usual);
+    } catch {
+      exact ??= openExactCopy(sizes);
+      last = exact;
+      return use(exact);
+    }
+  };
+  return {
+    message: (to, message) => either((copy) => copy.message(to, message)),
+    answer: (to, kind, answer) => either((copy) => copy.answer(to, kind, answer)),
+    lastBytes: () => last.lastBytes(),
   };
 };

@@ -4,7 +4,7 @@ import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { handsBytes } from '#native/lanes/hand.ts';
 import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { registerBytes } from '#native/lanes/register.ts';
-import { createArena, HANDLE_INDEX } from '#native/lanes/slab.ts';
+import { createArena, HANDLE_INDEX, type SlabArena } from '#native/lanes/slab.ts';
 import { wakersBytes } from '#native/lanes/wakers.ts';
 import { openAskBytes } from '../mailbox/asks.ts';
 import { SLAB_DEFAULTS, type SlabSettings } from '../spec.ts';
@@ -12,18 +12,20 @@ import { SLAB_DEFAULTS, type SlabSettings } from '../spec.ts';
 const reserveFor = (count: number): number =>
   Math.max(0, Math.min(2 * count, 2 * SLAB_DEFAULTS.count, HANDLE_INDEX - count));
 
-export const sharedMemory = (
+export const arenaFor = (
   { count, bytes, reserve = reserveFor(count) }: SlabSettings = SLAB_DEFAULTS,
   threads: number,
   actors: number,
-) => ({
+): SlabArena => createArena(count, bytes, threads, { count: reserve, actors });
+
+export const sharedMemory = (slabs: SlabSettings | undefined, threads: number, actors: number) => ({
   wakers: new SharedArrayBuffer(wakersBytes(threads)),
   register: new SharedArrayBuffer(registerBytes(actors)),
   hands: new SharedArrayBuffer(handsBytes(actors)),
   loads: new SharedArrayBuffer(4 * actors),
   custody: new SharedArrayBuffer(custodyBytes(threads)),
   openAsks: mappedMemory(openAskBytes(actors)),
-  arena: createArena(count, bytes, threads, { count: reserve, actors }),
+  arena: arenaFor(slabs, threads, actors),
 });
 
 /** Enough to make V8 collect soon. */

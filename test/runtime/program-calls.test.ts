@@ -113,3 +113,8 @@ test('a message of the program may be as large as the lanes and slabs of its sys
     expect(copy.message(wide, message).kind).toBe(message.kind);
   }
 });
+
+test('an ordinary message of the program allocates no slabs of the size that its system has', () => {
+  const copy = openLayoutCopy({ slabs: { count: 1, bytes: 2 ** 50 } });
+  expect(copy.message(one, { kind: 'release' })).toEqual({ kind: 'release' });
+});
