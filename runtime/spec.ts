@@ -278,3 +278,6 @@ export const FLIGHT_MESSAGES = 32;
 export const LANE_DEFAULTS: LaneSettings = { words: 1 << 17 };
 export const SLAB_DEFAULTS: SlabSettings = { count: 256, bytes: 512 * 1024 };
 export const TRACE_DEFAULTS: TraceSettings = { carried: true, ratio: 0 };
+
+/** The settings that limit the size of a message. */
+export type Sizes = { readonly [K in 'lanes' | 'slabs']?: SystemSpec[K] | undefined };

@@ -119,9 +119,7 @@ class Running {
       this.report({ kind: 'dead', letter }),
     );
     this.tells = new ProgramTells(this.population, (m, n) => this.letters.left(m, n));
-    this.witness = openWitness(spec.node, spec.seed ?? 1, (path, { level, text }) =>
-      this.log(level, text, path),
-    );
+    this.witness = openWitness(spec, (path, { level, text }) => this.log(level, text, path));
     this.supervision = new Supervision(spec.root, this.population, spec.seed ?? 1, {
       report: (event) => this.report(this.deciders.explain(event)),
       unread: (member, count) => this.letters.unread(member, count),

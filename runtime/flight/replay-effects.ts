@@ -3,16 +3,19 @@
  * production, so that a value that does not fit throws here as it did there.
  */
 import type { Actor, Address, ReplyTo } from '../actor.ts';
-import { openLayoutCopy } from '../mailbox/layout-copy.ts';
+import { openExactCopy } from '../mailbox/layout-copy.ts';
 import type { Message } from '../mailbox/message.ts';
 import { checkAddress, checkVerb, verbsOf } from '../mailbox/misuse.ts';
+import { PROGRAM } from '../mailbox/program-questions.ts';
 import { type Recorded, type Recorder, recorder } from '../recorder.ts';
+import type { Sizes } from '../spec.ts';
 
 export const replayEffects = (
   actor: Actor,
+  sizes?: Sizes,
 ): { readonly fx: Recorder<Message>; readonly take: () => Recorded[] } => {
   const fx = recorder<Message>();
-  const copy = openLayoutCopy();
+  const copy = openExactCopy(sizes);
   const loose = fx as unknown as { [effect: string]: (...given: never[]) => void };
   const recorded = { ...loose };
   loose.tell = (to: Address, message: Message) => {
@@ -32,7 +35,9 @@ export const replayEffects = (
     recorded.deliver!(to as never, message as never, ...(rest as never[]));
   };
   loose.reply = (to: ReplyTo<unknown>, answer: object) => {
-    copy.answer(actor.self, Object.keys(actor.self.declaration)[to.kind]!, answer);
+    const kind = Object.keys(actor.self.declaration)[to.kind]!;
+    // A reply to the program is checked on the main thread, so it did not make the step throw.
+    if (to.from !== PROGRAM) copy.answer(actor.self, kind, answer);
     recorded.reply!(to as never, answer as never);
   };
   return { fx, take: () => fx.take() };

@@ -98,7 +98,7 @@ export const replayDump = (
   const state = dump.stateIs === 'none' ? fresh : decodeValue(dump.state, supply(fresh));
   const message = decodeValue(dump.message, supply(undefined)) as Message | null;
   const stateBefore = show(state);
-  const { fx, take } = replayEffects(actor);
+  const { fx, take } = replayEffects(actor, dump.sizes);
   const { core } = actor;
   let thrown: Replayed['thrown'];
   try {

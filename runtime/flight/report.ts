@@ -6,6 +6,7 @@ import { unixMs } from '#native/clock.ts';
 import { bounded } from '../control/bounded.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import type { OwnPlace } from '../own-place.ts';
+import type { Sizes } from '../spec.ts';
 import { errorTexts, thrownText } from '../system/as-error.ts';
 import { redact } from '../topology/secrets.ts';
 import { textOf } from '../trace/tap.ts';
@@ -30,6 +31,8 @@ export type Dump = {
   readonly config: Encoded;
   /** The place that was passed to the actor's `init`. Reports from earlier releases lack it. */
   readonly place?: OwnPlace | undefined;
+  /** The system's `lanes` and `slabs`. What is missing has its default. */
+  readonly sizes?: Sizes;
   readonly incarnation: number;
   /** What threw: `start`, `step` or `drain` of the core, or the actor's io. `start` includes `init`. Without kept messages it is `io`. */
   readonly phase: 'start' | 'step' | 'drain' | 'io';

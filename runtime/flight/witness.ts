@@ -11,6 +11,7 @@ import { quoted } from '../cli/shell-words.ts';
 import { cut } from '../control/bounded.ts';
 import type { Crash } from '../events.ts';
 import { packageVersion } from '../package-version.ts';
+import type { SystemSpec } from '../spec.ts';
 import { redact } from '../topology/secrets.ts';
 import { openCrashFiles } from './crash-files.ts';
 import {
@@ -56,10 +57,13 @@ export const replayOf = (file: string, launcher = LAUNCHER, folder = process.cwd
 const fieldsText = (fields: LogFields): string =>
   JSON.stringify(redact(fields), (_, value) => (typeof value === 'bigint' ? `${value}` : value));
 
+type Witnessed = Pick<SystemSpec, 'seed' | 'lanes' | 'slabs'> & {
+  readonly node: { readonly name: string; readonly dataDir: string };
+};
+
 /** `tell` is called when a report has been written, or could not be. */
 export const openWitness = (
-  node: { readonly name: string; readonly dataDir: string },
-  seed: number,
+  { node, seed = 1, lanes, slabs }: Witnessed,
   tell: (path: string, told: Told) => void,
 ): Witness => {
   const files = openCrashFiles(node.dataDir);
@@ -107,7 +111,7 @@ export const openWitness = (
         seed,
         // A copy, because the next incarnation may log something before the report is written.
         log: [...(lines.get(path) ?? [])],
-        dump: dump === undefined ? null : shownDump(dump),
+        dump: dump === undefined ? null : { ...shownDump(dump), sizes: { lanes, slabs } },
         error: shownError(crash.error),
         stack: shownError(crash.stack),
       });

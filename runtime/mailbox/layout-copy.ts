@@ -10,7 +10,7 @@ import { HEADER_WORDS, KIND_MASK } from '#native/lanes/record.ts';
 import { createArena, type SlabArena, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';
 import type { Address } from '../actor.ts';
-import { LANE_DEFAULTS, type LaneSettings, SLAB_DEFAULTS, type SystemSpec } from '../spec.ts';
+import { LANE_DEFAULTS, type LaneSettings, type Sizes, SLAB_DEFAULTS } from '../spec.ts';
 import { arenaFor } from '../system/shared-memory.ts';
 import { OutEnvelope } from './envelope.ts';
 import type { Message } from './message.ts';
@@ -24,8 +24,6 @@ export type LayoutCopy = {
   /** The size of the last copy's record and of all the slabs that it took. */
   readonly lastBytes: () => number;
 };
-
-export type Sizes = { readonly [K in 'lanes' | 'slabs']?: SystemSpec[K] | undefined };
 
 const copyThrough = (arena: SlabArena, { words }: LaneSettings = LANE_DEFAULTS): LayoutCopy => {
   const wakers = openWakers(new SharedArrayBuffer(wakersBytes(1)));

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { createArena, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';
-import { address, delivery, u32 } from '#runtime/actor.ts';
+import { address, delivery, question, u32 } from '#runtime/actor.ts';
 import { crashFolder } from '#runtime/flight/crash-files.ts';
 import { FlightRecorder } from '#runtime/flight/recorder.ts';
 import { parseReport } from '#runtime/flight/replay.ts';
@@ -12,6 +12,7 @@ import { replayEffects } from '#runtime/flight/replay-effects.ts';
 import type { CrashReport } from '#runtime/flight/report.ts';
 import type { Host } from '#runtime/mailbox/host.ts';
 import type { Mailbox } from '#runtime/mailbox/mailbox.ts';
+import { PROGRAM } from '#runtime/mailbox/program-questions.ts';
 import { type Fall, hostOf } from '#runtime/thread/host.ts';
 import type { Shell } from '#runtime/thread/shell.ts';
 import { puppet, type Step, type Theatre, theatre } from '../semantics/puppets.ts';
@@ -143,4 +144,11 @@ test('a replay sends large blobs, and refuses the tells that a running actor can
   const store = address('store', { order: delivery({}) });
   expect(() => tell(store, { kind: 'order' })).toThrow('send it with `deliver`');
   expect(() => tell(undefined, { kind: 'order' })).toThrow('undefined is not an address');
+});
+
+test('in a replay a reply that does not fit throws only if an actor has asked', () => {
+  const self = address('desk', { count: question({}, { n: u32 }) });
+  const reply = replayEffects({ ...fragile, self }).fx.reply as (...given: unknown[]) => void;
+  reply({ from: PROGRAM, kind: 0 }, { n: -1 });
+  expect(() => reply({ from: 0, kind: 0 }, { n: -1 })).toThrow('count.answer.n');
 });

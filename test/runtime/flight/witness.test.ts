@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, test } from 'vitest';
+import type { Actor } from '#runtime/actor.ts';
 import type { Crash } from '#runtime/events.ts';
 import { crashFolder, REPORTS_MAX } from '#runtime/flight/crash-files.ts';
 import { parseReport, replayDump } from '#runtime/flight/replay.ts';
@@ -26,7 +27,10 @@ const crash: Crash = {
 const witness = (dataDir: string) => {
   const told: Told[] = [];
   const node = { name: 'n1', dataDir };
-  return { told, ...openWitness(node, 7, (_path, one) => told.push(one)) };
+  return {
+    told,
+    ...openWitness({ node, seed: 7, lanes: { words: 4096 } }, (_path, one) => told.push(one)),
+  };
 };
 
 const reportAfter = async (said: Pick<Said, 'text' | 'fields'>): Promise<CrashReport> => {
@@ -170,4 +174,18 @@ test('logged objects that all refer to each other are not followed along every p
 test('a long log line is shortened, so that the report has room for what a replay needs', async () => {
   const { log } = await reportAfter({ text: 'got', fields: { body: 'x'.repeat(200_000) } });
   expect(log[0]!.text).toMatch(/^got \{"body":"x{9987}… \(200015\)$/);
+});
+
+test('a replay has the lanes of the system that crashed', async () => {
+  const one = witness(made.path);
+  const error = { name: '', message: '', stack: '' };
+  const dump = { config: {}, phase: 'start', message: null, stateIs: 'none', why: '', error };
+  one.crashed(crash, dump as Dump, 1000);
+  await one.settled();
+  const [file] = readdirSync(crashFolder(made.path));
+  const report = parseReport(readFileSync(path.join(crashFolder(made.path), file!), 'utf8'));
+  const start: Actor['core']['start'] = (_, fx) =>
+    fx.tell(fragile.self, { kind: 'keep', bytes: new Uint8Array(9000) } as never);
+  const { thrown } = replayDump(report.dump!, { ...fragile, core: { ...fragile.core, start } });
+  expect(thrown?.message).toContain('limit 4096');
 });
