@@ -2,6 +2,7 @@
  * Turns any value into plain JSON data for display: bounded in depth, width and size, and without
  * secrets.
  */
+import { type Field, fieldsOf, isQuestion } from '#native/lanes/fields.ts';
 import { entriesShown, isSecret, itemsShown, keyShown, MASK, redact } from '../topology/secrets.ts';
 
 export type Bounds = {
@@ -110,6 +111,22 @@ const entriesOf = (value: object, name: string): ReturnType<typeof entriesShown>
   }
 };
 
+const isField = ({ code, size }: Field<unknown>): boolean =>
+  typeof code === 'string' && typeof size === 'number';
+
+/** An address's declaration takes a hundred lines, and would use up the bounds before the rest of the value is shown. */
+const isDeclaration = (value: object): boolean => {
+  try {
+    const fields = Object.values(value).flatMap((declared) => [
+      ...Object.values(fieldsOf(declared)),
+      ...(isQuestion(declared) ? Object.values(declared.answer) : []),
+    ]);
+    return fields.length > 0 && fields.every(isField);
+  } catch {
+    return false; // It is other data under the same name.
+  }
+};
+
 const inside = (value: object, name: string, walk: Walk): unknown => {
   if (Array.isArray(value)) return list(itemsShown(value, name), value.length, walk);
   if (value instanceof Set) return list(value, value.size, walk);
@@ -129,6 +146,7 @@ const show = (value: unknown, name: string, walk: Walk): unknown => {
   if (ArrayBuffer.isView(value)) return numbersText(value);
   if (value instanceof URL) return scalar(value.href, name, walk.bounds);
   if (value instanceof Date) return value.toJSON() ?? 'Invalid Date';
+  if (name === 'declaration' && isDeclaration(value)) return '{…}';
   if (walk.above.includes(value)) return '[circular]';
   if (walk.above.length >= walk.bounds.depthMax) return Array.isArray(value) ? '[…]' : '{…}';
   walk.above.push(value);

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { address, at, question, str } from '#runtime/actor.ts';
 import { bounded } from '#runtime/control/bounded.ts';
 
 const BOUNDS = { depthMax: 3, entriesMax: 4, textMax: 20, valuesMax: 50 };
@@ -100,4 +101,12 @@ test('entries whose keys look the same are all shown', () => {
   expect(Object.values(show(new Map(keys.map((key, k) => [key, k]))) as object)).toEqual([
     0, 1, 2, 3,
   ]);
+});
+
+test('the declaration of an address is left out, but no other value of that name', () => {
+  const desk = at(address('desk', { who: question({}, { name: str }) }), '.desk');
+  expect(show(desk)).toEqual({ name: 'desk', branch: '.desk', declaration: '{…}' });
+  for (const declaration of [{ goods: { code: 'tea' } }, { year: 2020 }, { goods: null }]) {
+    expect(show({ name: 'ada', declaration })).toEqual({ name: 'ada', declaration });
+  }
 });
