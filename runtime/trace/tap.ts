@@ -5,7 +5,7 @@
 import { inspect } from 'node:util';
 import { type Bounds, bounded } from '../control/bounded.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
-import type { Message } from '../mailbox/message.ts';
+import type { Message, Received } from '../mailbox/message.ts';
 import { thrownText } from '../system/as-error.ts';
 import { spanIdOf, traceIdOf } from './context.ts';
 import { CAUSES, type Cause, type SpanContext } from './ring.ts';
@@ -60,12 +60,19 @@ export const innerKind = (message: Message): string => {
   return typeof second === 'string' ? `${kind}.${second}` : kind;
 };
 
+/** A stand-in's own messages carry those of other nodes still encoded, so the secrets in them cannot be masked by name. */
+const withoutBody = (message: Message & { readonly item?: object }): Message => {
+  const { kind, item } = message;
+  const isEncoded = item !== undefined && kind?.[0] === '\0';
+  return isEncoded ? ({ ...message, item: { ...item, body: '…' } } as Message) : message;
+};
+
 /**
  * A message as one line: bounded, without secrets, and without the fields that the runtime needs
  * for the answer.
  */
 export const textOf = (message: Message): string => {
-  const { kind: _, replyTo: __, ...fields } = message as Message & { readonly replyTo?: unknown };
+  const { kind: _, replyTo: __, ...fields } = withoutBody(message) as Received;
   const text = inspect(bounded(fields, BOUNDS), {
     depth: BOUNDS.depthMax,
     breakLength: Number.POSITIVE_INFINITY,

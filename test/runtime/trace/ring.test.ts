@@ -11,6 +11,7 @@ import {
   writtenIn,
 } from '#runtime/trace/ring.ts';
 import { Sightings } from '#runtime/trace/sightings.ts';
+import { textOf } from '#runtime/trace/tap.ts';
 
 const memory = (): SharedArrayBuffer => new SharedArrayBuffer(ringBytes());
 
@@ -176,4 +177,11 @@ test('a kind may be in any script', () => {
   const ring = memory();
   write(new SpanWriter(ring), 1, '注文'.repeat(10));
   expect(readSpans(ring).spans[0]!.kind).toBe('注文'.repeat(10).slice(0, 13));
+});
+
+test('a live trace does not show the bytes of a message that another node has encoded', () => {
+  const item = { body: Buffer.from('hunter2') };
+  const [arrived, ordinary] = ['\0say', 'order'].map((kind) => ({ kind, item }));
+  expect(textOf(arrived!)).not.toContain(item.body.toString('hex'));
+  expect(textOf(ordinary!)).toContain(item.body.toString('hex'));
 });
