@@ -9,6 +9,9 @@ const endsOf = (path: string): string[] => {
   return names.map((_, k) => names.slice(k).join('.'));
 };
 
+/** The path of another node's child ends with the id of its start, which people leave out. */
+export const spellingsOf = (path: string): readonly string[] => [path, path.replace(/@.*/, '')];
+
 /** The ancestors of a path: `a.b.c` gives `a` and `a.b`. */
 const branchesOf = (path: string): string[] => {
   const names = path.split('.');

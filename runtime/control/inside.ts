@@ -13,7 +13,7 @@ import type { Beat, Inspection } from '../system/thread.ts';
 import { type Thread, whileAlive } from '../system/threads.ts';
 import { withDeadline } from '../thread/port.ts';
 import type { Span, TapReading, TapWish, TraceSummary } from '../trace/sightings.ts';
-import { noActor } from './actor-names.ts';
+import { noActor, spellingsOf } from './actor-names.ts';
 
 /** The default timeout of OTP's `sys`. */
 const SYS_DEADLINE_MS = 5000;
@@ -55,15 +55,25 @@ export type Outer = {
   readonly told: (member: Member, text: string) => void;
 };
 
+const elsewhere = ({ place: { path, at } }: Member): RangeError =>
+  new RangeError(`${path} runs on the node ${at}: give the command there`);
+
 /** Finds an actor by its path, or by the end of the path when no other actor matches. */
-const memberOf = ({ members }: Population, name: string): Member => {
+const memberOf = ({ members, census }: Population, name: string): Member => {
   const exact = members.find(({ place: { path } }) => path === name);
-  const found = members.filter(({ place: { path } }) => path.endsWith(`.${name}`));
+  const isNamed = ({ place }: Member): boolean =>
+    spellingsOf(place.path).some((path) => `.${path}`.endsWith(`.${name}`));
+  const named = members.filter(isNamed);
+  // The mailbox of a durable child has the child's name too.
+  const keepers = new Set(named.map(({ place }) => place.keeper));
+  const found = named.filter(({ place }) => !keepers.has(place.path));
   const member = exact ?? found[0];
   if (exact === undefined && found.length > 1) {
     throw new RangeError(`${name} could mean ${found.map((m) => m.place.path).join(', ')}`);
   }
   if (member === undefined) {
+    const proxy = census.proxies().find(isNamed);
+    if (proxy !== undefined) throw elsewhere(proxy);
     const paths = members.map((m) => m.place.path);
     throw noActor(name, paths, 'actors alone');
   }
@@ -78,7 +88,7 @@ const localMemberOf = (population: Population, name: string): Member => {
   const member = memberOf(population, name);
   const { path, at } = member.place;
   if (at === undefined || path === programPath(at)) return member;
-  throw new RangeError(`${path} runs on the node ${at}: give the command there`);
+  throw elsewhere(member);
 };
 
 const threadOf = (population: Population, member: Member): Thread => {

@@ -6,7 +6,7 @@
 
 import { monotonicMs, unixMs } from '#native/clock.ts';
 import { longTimer } from '#native/long-timer.ts';
-import { noActor } from '../control/actor-names.ts';
+import { noActor, spellingsOf } from '../control/actor-names.ts';
 import type { TraceSettings } from '../spec.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import { spanIdOf, traceIdOf } from './context.ts';
@@ -342,7 +342,8 @@ export class Sightings {
   private indicesOf(name: string | undefined): readonly number[] | undefined {
     if (name === undefined) return undefined;
     const found = this.places.filter(
-      ({ path, actor }) => actor === name || `.${path}.`.includes(`.${name}.`),
+      ({ path, actor }) =>
+        actor === name || spellingsOf(path).some((one) => `.${one}.`.includes(`.${name}.`)),
     );
     return found.map((place) => place.index);
   }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { noActor } from '#runtime/control/actor-names.ts';
+import { insideOf } from '#runtime/control/inside.ts';
 
 const PATHS = ['v1.replica', 'v1.executor', 'detection.engines.ml'];
 
@@ -28,4 +29,16 @@ test('a group is called a group, with the actors that it has', () => {
     'v1 is a group; name one of its actors: v1.replica, v1.executor',
   );
   expect(noActor('engines', PATHS, 'actors alone').message).toMatch(/: detection\.engines\.ml$/);
+});
+
+test('a command finds a durable child and the child of another node by their names', async () => {
+  const places = [{ path: 'ada.mailboxes.ada' }, { path: 'ada.ada', keeper: 'ada.mailboxes.ada' }];
+  const members = places.map((place) => ({ place, state: 'stopped' }));
+  const census = { proxies: () => [{ place: { path: 'nodes.away.ann@5f0c', at: 'away' } }] };
+  const { restart } = insideOf({ population: { members, census, thread: () => {} } } as never);
+  await expect(restart('ada')).rejects.toThrow('ada.ada is stopped');
+  await expect(restart('mailboxes.ada')).rejects.toThrow('ada.mailboxes.ada is stopped');
+  for (const name of ['ann', 'nodes.away.ann@5f0c']) {
+    await expect(restart(name)).rejects.toThrow('runs on the node away');
+  }
 });

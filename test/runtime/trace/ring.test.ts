@@ -156,12 +156,20 @@ test('a step has the same time whenever it is read, until the clock is set', () 
 });
 
 test('a live trace finds a branch, such as a pool, by the end of its path', () => {
-  const paths = ['main.engines.rules', 'main.engines.math', 'main.more-engines.ml', 'main.signer'];
+  const paths = [
+    'main.engines.rules',
+    'main.engines.math',
+    'main.more-engines.ml',
+    'main.signer',
+    'nodes.b.ann@5f0c',
+  ];
   const places = paths.map((path, index) => ({ path, index, actor: 'any' }) as ActorPlace);
   const sightings = new Sightings(places, { carried: true, ratio: 0 }, () => {});
   onTestFinished(() => sightings.close());
   sightings.openTap({ actor: 'engines', perSecondMax: 1 });
   expect(sightings.specs()).toMatchObject([{ actors: [0, 1] }]);
+  sightings.openTap({ from: 'ann', to: 'ann@5f0c', perSecondMax: 1 });
+  expect(sightings.specs()[1]).toMatchObject({ from: [4], to: [4] });
   expect(() => sightings.openTap({ to: 'engins', perSecondMax: 1 })).toThrow('mean engines?');
 });
 
