@@ -36,13 +36,18 @@ const read = (file: string): Result<CrashReport, string> => {
   }
 };
 
+/** A program's actor may have the name of one of ours, such as `audit`. Its module is then here, and is not laid out like ours. */
+const isProgramsOwn = ({ actor, module }: Dump): boolean =>
+  !module.includes(`/${actor}/actor.`) && existsSync(URL.parse(module) ?? '');
+
 /** Loads the actor of that name from the actors folder, or else the module that the report names. */
 const actorOf = async (dump: Dump, actors: string | undefined): Promise<Result<Actor, string>> => {
   const root =
     actors === undefined
       ? ACTORS_ROOT
       : new URL(`${pathToFileURL(path.resolve(actors)).href.replace(/\/$/, '')}/`);
-  const file = partOf(root, dump.actor, 'actor')?.href ?? dump.module;
+  const isNamed = actors !== undefined || !isProgramsOwn(dump);
+  const file = (isNamed ? partOf(root, dump.actor, 'actor')?.href : undefined) ?? dump.module;
   // A report is untrusted. It may name a local module, but must not supply code of its own.
   if (!file.startsWith('file:///')) return err(`${file} is no module of this machine`);
   try {

@@ -2,6 +2,8 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import type { Actor } from '#runtime/actor.ts';
+import { command as replay } from '#runtime/cli/replay.ts';
+import { terminal } from '#runtime/cli/terminal.ts';
 import type { Crash } from '#runtime/events.ts';
 import { crashFolder, REPORTS_MAX } from '#runtime/flight/crash-files.ts';
 import { parseReport, replayDump } from '#runtime/flight/replay.ts';
@@ -188,4 +190,21 @@ test('a replay has the lanes of the system that crashed', async () => {
     fx.tell(fragile.self, { kind: 'keep', bytes: new Uint8Array(9000) } as never);
   const { thrown } = replayDump(report.dump!, { ...fragile, core: { ...fragile.core, start } });
   expect(thrown?.message).toContain('limit 4096');
+});
+
+test("replay runs a program's own actor even if one of ours has its name", async () => {
+  mkdirSync(made.path, { recursive: true });
+  const source = path.join(made.path, 'audit.mjs');
+  writeFileSync(source, "export default { core: { init() { throw new Error('mine'); } } };");
+  const dump: Dump = {
+    ...{ actor: 'audit', module: `file://${source}`, config: {}, incarnation: 1, phase: 'start' },
+    ...{ atMs: 1, message: null, stateIs: 'none', why: '', state: null, messages: [] },
+    error: { name: 'Error', message: 'mine', stack: '' },
+  };
+  const one = witness(made.path);
+  one.crashed(crash, dump, 1000);
+  await one.settled();
+  const file = path.join(crashFolder(made.path), readdirSync(crashFolder(made.path))[0]!);
+  const out = { write: () => true };
+  expect(await replay.run([file], terminal({ out, err: out }, false))).toBe(0);
 });
