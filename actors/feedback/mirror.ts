@@ -4,6 +4,7 @@
  * it has lost writes.
  */
 import { randomUUID } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
 import { evictionCheck, explainRedis, openRedis, type RedisLink } from '#native/redis.ts';
 import type { Store } from '#native/store.ts';
 import type { IoPort } from '#runtime/actor.ts';
@@ -30,6 +31,8 @@ export const KEYS = {
 } as const;
 
 const BATCH = 500;
+/** A refill searches this many anomalies at a time, because the whole history would block the thread for many seconds. */
+const SEARCH_ROWS = 2_000;
 const HOUR_MS = 3_600_000;
 const DEADLINE_MS = 5_000;
 const RETRY_MS = 5_000;
@@ -42,9 +45,12 @@ const queriesOf = (store: Store) => ({
   due: store.statement<[string]>(
     'INSERT INTO mirror_due VALUES (?, 1) ON CONFLICT (id) DO UPDATE SET version = version + 1',
   ),
-  dueSince: store.statement<[number]>(
+  lastRow: store.statement<[], { readonly row: number | null }>(
+    'SELECT max(rowid) AS row FROM anomalies',
+  ),
+  dueSince: store.statement<[afterRow: number, lastRow: number, sinceMs: number]>(
     `INSERT INTO mirror_due SELECT id, 1 FROM anomalies
-     WHERE coalesce(body ->> '$.transitions[#-1].atMs', at_ms) > ?
+     WHERE rowid > ? AND rowid <= ? AND coalesce(body ->> '$.transitions[#-1].atMs', at_ms) > ?
      ON CONFLICT (id) DO UPDATE SET version = version + 1`,
   ),
   next: store.statement<[number], Due>(
@@ -70,6 +76,8 @@ type Mirror = {
   readonly link: RedisLink;
   readonly retainMs: number;
   readonly port: IoPort<Self>;
+  /** Aborts a refill when the mirror closes. */
+  readonly signal: AbortSignal;
 };
 
 /**
@@ -96,14 +104,18 @@ const keepMark = ({ queries, retainMs }: Mirror, mark: string, batches: number):
 
 /** Queues all anomalies that Redis should hold, and those that it holds from a longer retention, which writing them removes. */
 const refill = async (mirror: Mirror): Promise<void> => {
-  const { store, queries, link, port } = mirror;
+  const { queries, link, port, signal } = mirror;
   const mark = randomUUID();
   // This comes first, or the whole history would be queued at each attempt while Redis refuses writes.
   await link.run((redis) => redis.set(KEYS.mark, mark));
-  store.transaction(() => {
-    queries.dueSince.run(Math.min(horizonOf(mirror), port.now() - markIn(mirror).retainMs));
-    keepMark(mirror, mark, 0);
-  });
+  const sinceMs = Math.min(horizonOf(mirror), port.now() - markIn(mirror).retainMs);
+  const lastRow = queries.lastRow.get()?.row ?? 0;
+  for (let row = 0; row < lastRow; row += SEARCH_ROWS) {
+    if (row > 0) await setImmediate(undefined, { signal });
+    queries.dueSince.run(row, row + SEARCH_ROWS, sinceMs);
+  }
+  // The marks differ until here, so a refill that was cut short is repeated.
+  keepMark(mirror, mark, 0);
 };
 
 /** A Redis that lacks our mark or some of our batches is filled again, as is one that was filled for another retention. */
@@ -248,6 +260,7 @@ const flusherOf = (mirror: Mirror, url: string) => {
   };
   /** If Redis is reachable but rejects writes (full or read-only), they are retried after a pause. */
   const failed = (fault: unknown): void => {
+    if (isClosed && (fault as Error).name === 'AbortError') return;
     isMarked = false;
     mayHoldOld = true;
     const reason = explainRedis(fault, url);
@@ -321,11 +334,13 @@ export const openMirror = async (
     },
   });
   const { retainMs, url } = settings;
-  const flusher = flusherOf({ store, queries, link, retainMs, port }, url);
+  const closing = new AbortController();
+  const flusher = flusherOf({ store, queries, link, retainMs, port, signal: closing.signal }, url);
   return {
     due: (id) => void queries.due.run(id),
     flush: flusher.flush,
     close: async () => {
+      closing.abort();
       await flusher.end();
       link.close();
     },

@@ -373,4 +373,21 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     const stats = async () => String(await server.send('INFO', 'commandstats'));
     await expect.poll(stats).toContain('cmdstat_ping');
   });
+
+  test('a stop ends the search of a long history, and the next start fills Redis', async () => {
+    const folder = freshFolder();
+    const earlier = await feedbackOf(undefined, folder);
+    const old = { ...anomaly(''), detectedAtMs: BEGAN_MS - 99 * DAY_MS, source: ' '.repeat(800) };
+    const history = Array.from({ length: 10_000 }, (_, k) => ({ ...old, id: `${k}` }));
+    earlier.put(anomaly('first', 'DETECTED'), ...history, anomaly('last', 'DETECTED'));
+    await earlier.close();
+    const { gauges, said, close } = await feedbackOf(settings(), folder);
+    const before = readBytes();
+    while (gauges.redis_connected !== 1) await new Promise(setImmediate);
+    await close();
+    expect(readBytes() - before).toBeLessThan(5 << 20);
+    expect(said).toEqual([]);
+    await feedbackOf(settings(), folder);
+    await expect.poll(() => count('DETECTED')).toBe(2);
+  });
 });
