@@ -75,7 +75,7 @@ const opened = (
   forgetClosed(state, fx);
   forgetRemoved(state);
   bringForward(state);
-  state.seq = Math.max(0, ...[...kept.queue.keys()].map(Number));
+  state.seq = kept.queue.keys().reduce((most, key) => Math.max(most, Number(key)), 0);
   state.durableSeq = state.seq;
   for (const topic of HEARD) {
     const bookmark = bookmarks[topic];
