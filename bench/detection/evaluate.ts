@@ -15,6 +15,7 @@ import { DATE_ORDERS } from '#actors/telemetry/flows/times.ts';
 import { findingsIn } from './evaluation/findings.ts';
 import { htmlOf } from './evaluation/html.ts';
 import { pageOf } from './evaluation/page.ts';
+import { baseOf } from './evaluation/typed-paths.ts';
 
 const USAGE =
   'usage: npm run evaluate -- <folder or file> [-o json] [--page file] [--dates day-first|month-first] [--model name] [--home-networks list]';
@@ -69,12 +70,14 @@ const main = async (): Promise<void> => {
   }
   const features = { homeNetworks: networksIn(values['home-networks'] ?? []) };
   const input = { ml: true, model: values.model, dates, features };
-  const findings = await findingsIn(folder, (text) => console.error(text), input);
+  const base = baseOf(folder, process.env);
+  const found = base === process.cwd() ? folder : path.resolve(base, folder);
+  const findings = await findingsIn(found, (text) => console.error(text), input);
   // An unreadable file does not stop the run: it gets no row, and the exit code is 1.
   if (findings.failed > 0) process.exitCode = 1;
   console.log(isJson ? JSON.stringify(findings.report) : pageOf(findings.report, findings.joins));
   if (isJson && values.page === undefined) return;
-  const page = path.resolve(values.page ?? PAGE);
+  const page = path.resolve(base, values.page ?? PAGE);
   writePage(page, htmlOf(folder, findings));
   if (isJson) console.error(`The page with plots: ${page}`);
   else console.log(`\nThe page with plots: ${page}`);
