@@ -110,6 +110,20 @@ const isEmptyProbe = (at: (feature: number) => number, marks: number): boolean =
   at(F.dst_port) > 0 &&
   at(F.dst_port) < USER_PORT_FROM;
 
+/** The original CICFlowMeter counts the padding of a short Ethernet frame as payload. */
+const PADDING_BYTES = 6;
+
+/**
+ * The original CICFlowMeter counts no flag twice. A handshake then shows in the server's data, or in a client that is answered and
+ * sends more than SYNs. A SYN scan sends only one more packet, its reset.
+ */
+const hasUncountedHandshake = (at: (feature: number) => number): boolean => {
+  const [forward, backward] = [at(F.tot_fwd_pkts), at(F.tot_bwd_pkts)];
+  if (at(F.syn_flag_cnt) !== 1 || forward < 2 || backward === 0) return false;
+  if (at(F.totlen_bwd_pkts) > PADDING_BYTES * backward) return true;
+  return forward > backward + 1 && at(F.totlen_fwd_pkts) > 0;
+};
+
 /** Row `row` of `columns` (FLOW records), with its vector. */
 export const factsOf = (columns: DataView, row: number, vectors: Float32Array): Facts => {
   const from = row * FEATURE_COUNT;
@@ -140,9 +154,11 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const mayBeHandshake =
     isExported ||
     (backward > 0 && forward > 1 && at(F.rst_flag_cnt) === 1 && at(F.syn_flag_cnt) === 2);
+  const isUncounted = !isExported && hasUncountedHandshake(at);
   // A health check resets the connection that it has just established.
-  const isMade = complete || (synAck && at(F.ack_flag_cnt) > 1 && mayBeHandshake);
-  const refused = isTcp && isReset && backBytes === 0 && foreBytes === 0;
+  const isMade = complete || isUncounted || (synAck && at(F.ack_flag_cnt) > 1 && mayBeHandshake);
+  const isBare = backBytes === 0 || (!isExported && backBytes === PADDING_BYTES * backward);
+  const refused = isTcp && isReset && isBare && foreBytes === 0;
   // A reset, a SYN-ACK, and data for a connection that the receiver has forgotten are not probes.
   const isProbe =
     strays > 0 && foreBytes === 0 && at(F.syn_flag_cnt) === 0 && (backward > 0 || !isReset);
@@ -222,6 +238,8 @@ export const readFlow = (
   // A flow has no payload to inspect, so traffic to a web port is presumed to be web traffic.
   turn.speech = WEB_PORTS.has(p.destinationPort) ? SPEECH.secret : SPEECH.unseen;
   if ((get.doubts(columns, row) & DOUBT.shell) !== 0) turn.speech = SPEECH.ssh;
+  // Its pages show that the client is a browser, also where a table's flags do not prove the handshake.
+  if (turn.settled && isWeb(turn) && !facts.isExported && facts.syn > 0) turn.closed = true;
   // If the responses are not reported, a web server is presumed to have sent as much as its client.
   const isUntold = facts.isHalf || Number.isNaN(vectors[from + F.tot_bwd_pkts]);
   if (turn.settled && isWeb(turn) && isUntold) {
