@@ -29,7 +29,7 @@ import { clientKindsOf } from './shared-address.ts';
 import { signsSince } from './signs.ts';
 import { distinct, entropyBits, heaviest, keyAt, shareAt, weightAt } from './sketch.ts';
 
-const SUMMED = [
+export const SUMMED = [
   'packets',
   'flows',
   'synOnly',
@@ -64,7 +64,7 @@ const SUMMED = [
   'swollenEchoes',
   'retries',
 ] as const satisfies readonly Counter[];
-const SUMMED_BYTES = [
+export const SUMMED_BYTES = [
   'bytes',
   'payloadBytes',
   'udpBytes',
@@ -142,7 +142,7 @@ export const entropiesOf = ({ numbers, at }: Host, into: Entropies): void => {
   into.length = entropyBits(numbers, at, LENGTH_CLASSES);
 };
 
-const FAILURES = [
+export const FAILURES = [
   ...(['failedPairs', 'failedPeers', 'failedPorts'] as const),
   ...(['failedTcpPairs', 'failedTcpPorts'] as const),
 ];

@@ -42,6 +42,7 @@ import {
 } from './host-table.ts';
 import { describeWindow } from './initiators.ts';
 import { loginDoubtOf } from './login-doubt.ts';
+import { writeMeanOfMinute } from './minute-tables.ts';
 import { floodedNetworks, writeNetwork } from './networks.ts';
 import { type Border, newBorder } from './one-way.ts';
 import {
@@ -110,7 +111,7 @@ export type Windows = {
   /** The numbers of records that did not fit and of late packets, for the metrics. */
   dropped: number;
   late: number;
-  /** All flows so far began at a full minute. Such a table has no seconds in its times, so it gets only windows of 60 s. */
+  /** All flows so far began at a full minute. Such a table has no seconds in its times, so only windows of 60 s are counted. */
   isInMinutes: boolean;
   /** The source provides finished flows instead of packets. */
   isOfFlows: boolean;
@@ -213,7 +214,7 @@ const emitSpan = (
     windows.dropped += 1;
     return;
   }
-  const { sums, entropies, second, pendingCount: row } = windows;
+  const { sums, entropies, second, pendingView: view, pendingCount: row } = windows;
   const unit = ring === FINE ? 1 : COARSE_SECONDS;
   sumRing(host, ring, startSecond / unit, Math.floor(second / unit), sums);
   // Second 0 means never, so it must stay outside the spans of a capture that begins in 1970.
@@ -223,17 +224,16 @@ const emitSpan = (
     return;
   }
   if (!entropies.isKnown) entropiesOf(host, entropies);
-  writeWindow(windows.pendingView, row, host, sums, entropies, spanMs, fromSecond);
-  const withheld =
-    host.side === 'source' ? withholdFresh(windows.pendingView, row, host, nowUs) : 0;
+  writeWindow(view, row, host, sums, entropies, spanMs, fromSecond);
+  const withheld = host.side === 'source' ? withholdFresh(view, row, host, nowUs) : 0;
   if (withheld >= WITHHELD_MIN) windows.isWithheld = true;
-  describeWindow(windows, host, windows.pendingView, row);
+  describeWindow(windows, host, view, row);
   if (sums[C.authSessions]! > 0) {
-    WINDOW.set.presumedLogins(windows.pendingView, row, loginDoubtOf(windows, host, fromSecond));
+    WINDOW.set.presumedLogins(view, row, loginDoubtOf(windows, host, fromSecond));
   }
-  describeService(windows, host, windows.pendingView, row);
-  if (windows.presumedSecond >= fromSecond) WINDOW.set.presumedFlags(windows.pendingView, row, 1);
-  windows.pendingCount += 1;
+  describeService(windows, host, view, row);
+  if (windows.presumedSecond >= fromSecond) WINDOW.set.presumedFlags(view, row, 1);
+  windows.pendingCount += windows.isInMinutes && writeMeanOfMinute(view, row) ? 2 : 1;
 };
 
 const isWorthIt = ({ settings, second }: Windows, host: Host, fromSecond: number): boolean =>

@@ -1,24 +1,78 @@
 import { expect, test } from 'vitest';
+import type { FlowBatch } from '#actors/features/meter/meter.ts';
 import type { Step } from '#actors/telemetry/step.ts';
-import { bytesOf } from '#proto/flow-batch.ts';
+import { bytesOf, FLOW, recordsOf, TCP_FLAG, vectorAt } from '#proto/flow-batch.ts';
 import { foreignTable } from '#test/lab/foreign-table.ts';
+import { type LabPacket, TCP } from '#test/lab/packet.ts';
 import { make, scenarioNamed } from '#test/lab/scenarios.ts';
 import { isNamed } from '../../../bench/detection/evaluation/flow-votes.ts';
 import { judge } from '../../../bench/detection/evaluation/run.ts';
 
-test('of ordinary flows in a table of the original CICFlowMeter, at most one in 200 is accused', async () => {
-  const office = scenarioNamed('coffee-break');
-  const tables = foreignTable(make(office, 'test', 31).packets);
+type Rows = Pick<FlowBatch, 'count' | 'vectors' | 'columns'>;
+
+/** Sorts the rows by time, as the documentation asks. */
+const sorted = (tables: readonly Rows[]): Rows[] =>
+  tables
+    .flatMap(({ count, vectors, columns }) =>
+      Array.from({ length: count }, (_, row) => ({
+        count: 1,
+        vectors: vectorAt(vectors, row).slice(),
+        columns: columns.slice(row * FLOW.size, (row + 1) * FLOW.size),
+        firstUs: FLOW.get.firstUs(recordsOf(columns), row),
+      })),
+    )
+    .sort((a, b) => a.firstUs - b.firstUs);
+
+const judgeTable = (tables: readonly Rows[], ml: boolean): ReturnType<typeof judge> => {
   const steps = tables.map(
     ({ count, vectors, columns }, k): Step => ({
       batch: { shape: 'rows', count, vectors: bytesOf(vectors), columns },
       fileEnd: k === tables.length - 1,
     }),
   );
-  const { flows, incidents, abstained } = await judge(steps, { ml: true }, []);
+  return judge(steps, { ml }, []);
+};
+
+test('of ordinary flows in a table of the original CICFlowMeter, at most one in 200 is accused', async () => {
+  const office = scenarioNamed('coffee-break');
+  const tables = foreignTable(make(office, 'test', 31).packets);
+  const { flows, incidents, abstained } = await judgeTable(tables, true);
   expect(flows.length).toBeGreaterThan(1_000);
   const accused = flows.filter((flow) => flow.accused || isNamed(flow, incidents));
   expect(accused.length / flows.length).toBeLessThan(0.005);
   expect(incidents.filter(({ action }) => action === 'drop')).toEqual([]);
   expect(abstained).toBeGreaterThan(0.99);
+});
+
+const threatsIn = async (packets: readonly LabPacket[]): Promise<string[]> => {
+  const { incidents } = await judgeTable(sorted(foreignTable(packets)), false);
+  return [...new Set(incidents.map(({ threat }) => threat))];
+};
+
+/** Unanswered SYNs that are spread over one minute. The senders take turns. */
+const syns = (count: number, senders: number, portOf: (round: number) => number): LabPacket[] =>
+  Array.from({ length: count }, (_, k) => ({
+    timeUs: 1_735_689_600e6 + Math.floor((k * 60e6) / count),
+    ...{ from: Uint8Array.of(198, 51, 100, 1 + (k % senders)), to: Uint8Array.of(192, 0, 2, 9) },
+    ...{ fromPort: 20_000 + k, toPort: portOf(Math.floor(k / senders)) },
+    ...{ protocol: TCP, flags: TCP_FLAG.syn },
+  }));
+
+test('in a table without seconds, a flood is judged by the mean rate of its minute', async () => {
+  expect(await threatsIn(syns(5_000, 200, () => 80))).toEqual(['ddos']);
+  expect(await threatsIn(syns(660, 200, () => 80))).toEqual([]);
+});
+
+test('in a table without seconds, a scan among decoys is no flood', async () => {
+  expect(await threatsIn(syns(6_000, 12, (round) => 1 + round))).toEqual(['port_scan']);
+});
+
+test('browsers and monitors with silent servers are no scanners, although no flag is counted twice', async () => {
+  const { packets } = make(scenarioNamed('coffee-break'), 'development', 3);
+  expect(await threatsIn(packets)).toEqual([]);
+});
+
+test('closed ports show a scan although their resets are padded', async () => {
+  const { packets } = make(scenarioNamed('horizontal-connect'), 'development', 1);
+  expect(await threatsIn(packets)).toEqual(['port_scan']);
 });
