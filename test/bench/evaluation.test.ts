@@ -8,6 +8,7 @@ import { captureBytes, fileOf, scenarioNamed } from '#test/lab/scenarios.ts';
 import { findingsIn } from '../../bench/detection/evaluation/findings.ts';
 import { runsIn } from '../../bench/detection/evaluation/run.ts';
 import { type FileRun, reportOf } from '../../bench/detection/evaluation/score.ts';
+import { baseOf } from '../../bench/detection/evaluation/typed-paths.ts';
 
 const BEGAN_US = 1_735_689_600e6;
 const segment = (atMs: number, to: number, flags: string): Captured => ({
@@ -214,14 +215,14 @@ const TO_VICTIM = { source: '198.51.100.7', target: '192.0.2.9', fromMs: 0, toMs
 const VISIT = { ...TO_VICTIM, label: 0, accused: false, judged: false };
 const TABLE = { hours: 1, labels: ['BENIGN', 'DDoS'], abstained: 0, incidents: [] };
 
-test('an incident that names only a victim counts for its flood, or else against its visitors', () => {
+test('an incident that names only a victim accuses the flows to it whatever their labels', () => {
   const told = { threat: 'ddos', confidence: 0.9, spoofable: true, action: 'none' } as const;
   const incidents = [{ ...TO_VICTIM, ...told, source: '', firstAlertS: 0, alertUs: 0 }];
   const figures = (...flows: (typeof VISIT)[]) =>
     reportOf([{ file: 'a.csv', run: { ...TABLE, flows, incidents } }]).perClass;
   const flood = { ...VISIT, label: 1 };
   const missed = { ...flood, target: '192.0.2.10' };
-  expect(figures(VISIT, flood, missed)).toMatchObject([{ fpr: 0 }, { tpr: 0.5 }]);
+  expect(figures(VISIT, flood, missed)).toMatchObject([{ fpr: 1 }, { tpr: 0.5 }]);
   expect(figures(VISIT)).toMatchObject([{ fpr: 1 }]);
 });
 
@@ -229,4 +230,24 @@ test('one accused flow among many is not rounded away', () => {
   const flows = [...Array(24_999).fill(VISIT), { ...VISIT, accused: true }];
   const { perClass } = reportOf([{ file: 'a.csv', run: { ...TABLE, flows } }]);
   expect(perClass).toMatchObject([{ fpr: 0.00004 }]);
+});
+
+test('a scan that moves on to other hosts counts for their flows too', async () => {
+  const rows = Array.from({ length: 1_200 }, (_, k) => {
+    const probe: Record<string, number> = { protocol: 6, tot_fwd_pkts: 1, syn_flag_cnt: 1 };
+    const values = FEATURE_NAMES.map((name) => (name === 'dst_port' ? 1 + k : (probe[name] ?? 0)));
+    return ['198.51.100.7', `192.0.2.${1 + Math.floor(k / 200)}`, BEGAN_US + k * 6e5, ...values];
+  });
+  const table = [['src_ip', 'dst_ip', 'timestamp', ...FEATURE_NAMES], ...rows].join('\n');
+  const { report } = await findings(folderWith({ 'port_scan.csv': table }));
+  expect(report.captures[0]?.incidents).toMatchObject([{ target: '192.0.2.1' }]);
+  expect(report.perClass[0]?.tpr).toBeGreaterThan(0.99);
+});
+
+test('paths count from where npm was started, unless only the checkout has the input', () => {
+  const INIT_CWD = folderWith({ 'docs/1.pcap': packetAt(0) });
+  const env = { INIT_CWD, npm_lifecycle_event: 'evaluate' };
+  const bases = ['docs', 'missing', 'bench'].map((input) => baseOf(input, env));
+  expect(bases).toEqual([INIT_CWD, INIT_CWD, process.cwd()]);
+  expect(baseOf('docs', { ...env, npm_lifecycle_event: 'test' })).toBe(process.cwd());
 });

@@ -10,7 +10,7 @@ import { defaultParameters } from '#proto/genesis.ts';
 import { formatIp } from '#proto/ip.ts';
 import { scoreAt, THREATS } from '#proto/threats.ts';
 import type { Tell } from '../chain.ts';
-import type { Sighted } from './incidents.ts';
+import type { Ends, Sighted } from './incidents.ts';
 
 type Batch = { readonly seq: number; readonly flows: number; readonly columns: Uint8Array };
 type Verdict = {
@@ -94,13 +94,19 @@ export const flowVotes = (): FlowVotes => {
 /** The TTL of an address's first policy. Flows up to this long after an incident count too. */
 const IN_FORCE_MS = defaultParameters.ttlLadderS[0]! * 1000;
 
-/** Whether the flow matches the addresses that the incident has, at its time. */
-export const isCovered = (flow: FlowVote, { source, target, fromMs, toMs }: Sighted): boolean =>
-  flow.fromMs <= toMs + IN_FORCE_MS &&
-  flow.toMs >= fromMs &&
+const isBetween = (flow: FlowVote, { source, target }: Ends): boolean =>
+  (source !== '' || target !== '') &&
   (source === '' || source === flow.source) &&
   (target === '' || target === flow.target);
 
-/** Whether an incident names the flow's source (and target, if it has one) at the flow's time. */
+/**
+ * Whether the flow has the addresses that a report of an incident names, at the incident's time. Labels must play no part in this, so
+ * a report that names only a victim covers its visitors too.
+ */
 export const isNamed = (flow: FlowVote, incidents: readonly Sighted[]): boolean =>
-  incidents.some((incident) => incident.source !== '' && isCovered(flow, incident));
+  incidents.some(
+    (incident) =>
+      flow.fromMs <= incident.toMs + IN_FORCE_MS &&
+      flow.toMs >= incident.fromMs &&
+      (isBetween(flow, incident) || incident.later?.some((ends) => isBetween(flow, ends))),
+  );

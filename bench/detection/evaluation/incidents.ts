@@ -23,12 +23,16 @@ export type Incident = {
   readonly firstAlertS: number;
 };
 
+export type Ends = Pick<Incident, 'source' | 'target'>;
+
 /** An incident with the period that it covers, in milliseconds of capture time. */
 export type Sighted = Incident & {
   readonly fromMs: number;
   readonly toMs: number;
   /** The capture time read up to when the incident was first reported, in microseconds. */
   readonly alertUs: number;
+  /** The other addresses that later reports gave. A scan that moves on to a second host is then reported without a target. */
+  readonly later?: readonly Ends[];
 };
 
 const LIMITS = guardrailLimits(defaultParameters, defaultNeverBlock);
@@ -70,8 +74,11 @@ export const incidentsOf = (
       });
       continue;
     }
+    const { later = [] } = known;
+    const isNew = ![known, ...later].some((one) => one.source === src_ip && one.target === dst_ip);
     byId.set(first, {
       ...known,
+      ...(isNew && { later: [...later, { source: src_ip, target: dst_ip }] }),
       action: harder(known.action, action),
       confidence: Math.max(known.confidence, confidence),
       spoofable: known.spoofable && spoofable,

@@ -1,6 +1,6 @@
 /** Computes the figures of a report from runs: rates per class, and confidence calibration. */
 import { classOf, type Expected, expectedOf, isPlaceholder } from './classes.ts';
-import { type FlowVote, isCovered, isNamed } from './flow-votes.ts';
+import { type FlowVote, isNamed } from './flow-votes.ts';
 import type { Incident, Sighted } from './incidents.ts';
 import type { Run } from './run.ts';
 
@@ -88,22 +88,11 @@ const classesOf = ({ file, root, run }: FileRun) => {
   return (flow: FlowVote) => classes[flow.label] ?? ofFile;
 };
 
-/**
- * An incident with many sources names only the victim. It counts for the victim's flows of that
- * threat, and against its benign flows if there was no such attack.
- */
 const flowTallies = (one: FileRun): Tally[] => {
   const { flows, incidents } = one.run;
-  const verdictOn = verdictsOn(one);
-  const ofVictims = incidents.filter(({ source, target }) => source === '' && target !== '');
-  const groundless = ofVictims.filter((incident) => verdictOn(incident) === false);
   return [...Map.groupBy(flows, classesOf(one))].map(([{ name, expected }, all]) => {
     const isAttack = expected !== undefined && expected.length > 0;
-    const counted = isAttack ? ofVictims.filter((it) => isRight(expected, it)) : groundless;
-    const { length: accused } = all.filter(
-      (flow) =>
-        flow.accused || isNamed(flow, incidents) || counted.some((it) => isCovered(flow, it)),
-    );
+    const accused = all.filter((flow) => flow.accused || isNamed(flow, incidents)).length;
     return {
       ...{ class: name, of: 'flows', n: all.length },
       abstained: all.filter(({ judged }) => !judged).length,
@@ -186,7 +175,13 @@ const outcomesOf = (one: FileRun): Outcome[] => {
   });
 };
 
-const shown = ({ fromMs: _, toMs: __, alertUs: ___, ...incident }: Sighted): Incident => incident;
+const shown = ({
+  fromMs: _,
+  toMs: __,
+  alertUs: ___,
+  later: ____,
+  ...incident
+}: Sighted): Incident => incident;
 
 /** What a report needs of one file. It has no flows, because those of a whole data set do not fit into memory. */
 export type Score = {
