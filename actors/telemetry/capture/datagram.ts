@@ -57,6 +57,12 @@ const copyAddress6 = (out: DataView, to: number, frame: Frame, from: number): vo
 const PART_BYTES_MIN = 200;
 const DATAGRAM_BYTES_MAX = 65_535;
 
+const markLaterFragment = (from: number, bytes: number): void => {
+  upper.from = from;
+  upper.marks |= PACKET_MARK.laterFragment;
+  if (from < PART_BYTES_MIN || from + bytes > DATAGRAM_BYTES_MAX) upper.marks |= PACKET_MARK.parts;
+};
+
 const ipv4 = (frame: Frame, at: number, end: number, out: DataView, base: number): boolean => {
   if (at + 20 > end) return false;
   const { view } = frame;
@@ -70,13 +76,8 @@ const ipv4 = (frame: Frame, at: number, end: number, out: DataView, base: number
   headers.fragment = fragment;
   upper.marks = 0;
   if ((fragment & 0x3fff) !== 0) upper.marks |= PACKET_MARK.fragment;
-  if ((fragment & 0x1fff) !== 0) {
-    upper.marks |= PACKET_MARK.laterFragment;
-    const from = (fragment & 0x1fff) * 8;
-    upper.from = from;
-    const isAbsurd = from < PART_BYTES_MIN || from + totalBytes - headerBytes > DATAGRAM_BYTES_MAX;
-    if (isAbsurd) upper.marks |= PACKET_MARK.parts;
-  }
+  if ((fragment & 0x1fff) !== 0)
+    markLaterFragment((fragment & 0x1fff) * 8, totalBytes - headerBytes);
   upper.protocol = view.getUint8(at + 9);
   upper.at = at + headerBytes;
   upper.bytes = totalBytes - headerBytes;
@@ -106,10 +107,9 @@ const extensions = (frame: Frame, end: number): boolean => {
       bytes = 8;
       const field = view.getUint16(upper.at + 2, false);
       if ((field & 0xfff9) !== 0) upper.marks |= PACKET_MARK.fragment;
-      upper.from = field & 0xfff8;
       headers.identification = view.getInt32(upper.at + 4, false);
       headers.fragment = field;
-      if (upper.from !== 0) upper.marks |= PACKET_MARK.laterFragment;
+      if ((field & 0xfff8) !== 0) markLaterFragment(field & 0xfff8, upper.bytes - bytes);
     }
     if (bytes > upper.bytes) return false;
     upper.protocol = view.getUint8(upper.at);

@@ -144,6 +144,9 @@ test.each([
   const { packets } = read(pcap(one(ethernet(part))));
   const marks = PACKET_MARK.fragment | PACKET_MARK.laterFragment | PACKET_MARK.parts;
   expect(packets[0]).toMatchObject({ marks });
+  const body = [17, 0, offset >> 5, (offset << 3) & 0xff, 0, 0, 0, 9, ...Array(bytes).fill(1)];
+  const overV6 = read(pcap(one(ethernet(ip6(A6, B6, 44, body)))));
+  expect(overV6.packets[0]).toMatchObject({ marks: marks | PACKET_MARK.ipv6 });
 });
 
 const A6 = '2001:db8:0:0:0:0:0:1';
