@@ -13,11 +13,14 @@ const V6 = 0x8000_0000;
 /** Returns the network of the 4-byte IPv4 address at `at`. */
 export const networkAtV4 = (view: DataView, at: number): number => V4 | (view.getUint32(at) >>> 8);
 
-/** Returns the network of the 16-byte IPv6 address at `at`. */
+/** Returns the network of the 16-byte IPv6 address at `at`. Its two parts are spread separately, or neighbours would cancel out. */
 export const networkAtV6 = (view: DataView, at: number): number =>
   isTranslatedAt(view, at)
     ? networkAtV4(view, at + 12)
-    : (V6 | Math.imul(view.getUint32(at) ^ view.getUint16(at + 4), 0x9e3779b1)) >>> 0;
+    : (V6 |
+        (Math.imul(view.getUint32(at), 0x9e3779b1) ^
+          Math.imul(view.getUint16(at + 4), 0x85ebca6b))) >>>
+      0;
 
 const V4_MAPPED = 0xffff;
 

@@ -216,3 +216,8 @@ test('a host whose sites are blocked is no scanner if it has resolved them over 
   expect(await threatsOf(blocked(true))).toEqual([]);
   expect(await threatsOf(blocked(false))).toEqual(['port_scan']);
 });
+
+test('neighbouring IPv6 networks are told apart', () => {
+  const sites = Array.from({ length: 100 }, (_, i) => `2001:db${i % 10}:${Math.floor(i / 10)}::1`);
+  expect(new Set(sites.map(networkOf)).size).toBe(sites.length);
+});
