@@ -129,6 +129,8 @@ const SIZES = {
   runs: 1,
   /** Pauses that the responder ended with payload. */
   wakes: 1,
+  /** How much of the current pause lies before its newest keep-alive. */
+  probedUs: 1,
   active: STATISTIC,
   idle: STATISTIC,
 } as const;

@@ -7,6 +7,7 @@ import { heedOutage } from './outages.ts';
 import { heedSequence } from './resent.ts';
 import { BULK, observe, S } from './state.ts';
 import { heedSegment } from './waiting.ts';
+import { heedWake } from './wakes.ts';
 
 const { offset: P, size: PACKET_BYTES } = PACKET;
 
@@ -109,7 +110,6 @@ const intervals = (
   base: number,
   timeUs: number,
   forward: boolean,
-  length: number,
   activityTimeoutUs: number,
 ): void => {
   const gapUs = timeUs - slab[base + S.lastUs]!;
@@ -120,7 +120,6 @@ const intervals = (
     if (activeUs > 0) observe(slab, base + S.active, activeUs);
     observe(slab, base + S.idle, gapUs);
     slab[base + S.activeStartUs] = timeUs;
-    if (!forward && length > 0) add(slab, base + S.wakes, 1);
   }
   const own = base + (forward ? S.fwdLastUs : S.bwdLastUs);
   const seen = slab[base + (forward ? S.fwdLength : S.bwdLength)]!;
@@ -206,7 +205,10 @@ export const addPacket = (
   const headerBytes = view.getUint16(at + P.headerBytes, true);
   const pauseUs = timeUs - slab[base + S.lastUs]!;
   if (slab[base + S.length] === 0) begin(slab, base, view, at, timeUs);
-  else intervals(slab, base, timeUs, forward, length, activityTimeoutUs);
+  else {
+    intervals(slab, base, timeUs, forward, activityTimeoutUs);
+    heedWake(slab, base, view, at, forward, length, pauseUs, activityTimeoutUs);
+  }
   if (forward) {
     if (slab[base + S.fwdLength] === 0) {
       slab[base + S.fwdWindow] = view.getUint16(at + P.windowBytes, true);
@@ -243,7 +245,18 @@ export const addPacket = (
   const doubts = view.getUint32(at + P.doubts, true);
   if (doubts !== 0) slab[base + S.doubts] = slab[base + S.doubts]! | doubts;
   if (protocol === ICMP || protocol === ICMPV6) heedPing(slab, base, view, at, payloadBytes);
-  if (protocol !== TCP) return;
+  if (protocol === TCP) addSegment(slab, base, view, at, forward, length, pauseUs);
+};
+
+const addSegment = (
+  slab: Float64Array,
+  base: number,
+  view: DataView,
+  at: number,
+  forward: boolean,
+  length: number,
+  pauseUs: number,
+): void => {
   const clues = view.getUint32(at + P.clues, true);
   const sequence = view.getUint32(at + P.tcpSequence, true);
   const newBytes = length > 0 ? heedSequence(slab, base, sequence, length, forward) : 0;
@@ -255,5 +268,5 @@ export const addPacket = (
   heedOutage(slab, base, view, at, forward, newBytes, pauseUs);
   heedNumbers(slab, base, bits, sequence, view.getUint32(at + P.tcpAcknowledgement, true), forward);
   flags(slab, base, bits, forward);
-  followHandshake(slab, base, view, at, bits, payloadBytes, forward);
+  followHandshake(slab, base, view, at, bits, length, forward);
 };

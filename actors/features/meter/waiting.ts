@@ -6,6 +6,7 @@ import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { PACKET, PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { NON_WEB_PORTS } from '#proto/service-ports.ts';
+import { isPlainAck } from '../windows/segment.ts';
 import { resentOf } from './resent.ts';
 import { S, totalOf } from './state.ts';
 
@@ -156,7 +157,7 @@ export const heedSegment = (
   const hasWindow = (view.getUint8(at + P.marks) & PACKET_MARK.headerCut) === 0;
   if (bytes > 0 && forward) heedRequest(slab, base, view, at, bytes);
   else if (bytes > 0) heedResponse(slab, base, pauseUs);
-  else if (forward && flags === TCP_FLAG.ack && hasWindow) {
+  else if (forward && isPlainAck(flags) && hasWindow) {
     heedWindow(slab, base, view.getUint16(at + P.windowBytes, true), pauseUs);
   }
   if (!forward && (flags & ENDING) !== 0) heedEnd(slab, base);

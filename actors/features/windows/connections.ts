@@ -11,7 +11,7 @@ import { OVERTAKEN_S_MAX } from './overtaken.ts';
 import type { Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
 import { isBeforeLogin, LOGIN, SMALL_BYTES } from './ssh-logins.ts';
-import { expectPayload, hasSeenSyn, isEarlyAck, isInSequence, isNextPayload } from './stalls.ts';
+import { expectPayload, followPause, hasSeenSyn, isInSequence, isNextPayload } from './stalls.ts';
 import { followTcp, heedFastOpen } from './tcp.ts';
 import { clearTurn, newTurn, type Turn } from './turn.ts';
 
@@ -56,7 +56,7 @@ const find = ({ prints, words }: Connections, set: number, print: number): numbe
   return -1;
 };
 
-/** The second of a conversation's newest packet. An early acknowledgement leaves its time only in `E.expected`. */
+/** The second of a conversation's newest packet. An early acknowledgement or a keep-alive leaves its time only in `E.expected`. */
 const newestSecondOf = (words: Uint32Array, at: number): number =>
   words[at + E.state] === STATE.complete
     ? Math.max(words[at + E.lastSecond]!, words[at + E.expected]!)
@@ -289,7 +289,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
   }
   const pause = p.second - table.words[at + E.lastSecond]!;
   if (pause > idle && turn.fromInitiator && isNextPayload(table, at, p)) turn.idleSeconds = pause;
-  if (turn.fromInitiator || !isEarlyAck(table, at, p)) table.words[at + E.lastSecond] = p.second;
+  if (!followPause(table, at, p)) table.words[at + E.lastSecond] = p.second;
   if (p.protocol === TCP) {
     turn.isAfterEnd =
       isOver(state) && !isForeign(table, at, turn.fromInitiator ? p.acknowledgement : p.sequence);

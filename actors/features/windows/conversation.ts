@@ -50,7 +50,7 @@ export const WAIT = {
 /** The 32-bit words of an entry. They fill one cache line, so that a packet waits for memory only once. */
 export const E = {
   state: 0,
-  /** The second of the newest packet, apart from early acknowledgements (stalls.ts). */
+  /** The second of the newest packet, apart from keep-alives and early acknowledgements (stalls.ts). */
   lastSecond: 1,
   initiator: 2,
   /**
@@ -65,7 +65,7 @@ export const E = {
   speech: 6,
   /** The bytes that the responder has sent since the initiator's last payload. */
   answered: 7,
-  /** A value of WAIT and a flag in the low 4 bits, and above them the low 28 bits of the initiator's next sequence number (stalls.ts). */
+  /** A value of WAIT and two flags in the low 5 bits, and above them the low 27 bits of the initiator's next sequence number (stalls.ts). */
   wait: 8,
   /** Logins that were refused, up to REFUSALS_MAX. */
   refusals: 9,

@@ -1,6 +1,6 @@
 /** One packet as the windows see it: read once from its record, and written over by the next one. */
 import { DOUBT } from '#proto/doubts.ts';
-import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
+import { PACKET, PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { type HomeNetworks, NO_NETWORKS } from '#proto/home-networks.ts';
 import { isEchoRequest, isIcmp } from '#proto/ip.ts';
 import { hashAddress, mix } from './sketch.ts';
@@ -145,3 +145,7 @@ export const readSegment = (p: Segment, view: DataView, row: number, second: num
   readControl(p, view.getUint8(at + P.icmpType));
   p.second = second;
 };
+
+/** Whether ACK is the only flag, apart from those that signal congestion (RFC 3168, 6.1). */
+export const isPlainAck = (flags: number): boolean =>
+  (flags & ~(TCP_FLAG.ece | TCP_FLAG.cwr)) === TCP_FLAG.ack;

@@ -2,7 +2,8 @@
 import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { TLS_WEB_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 import { type Connections, E, STATE, WAIT } from './conversation.ts';
-import type { Segment } from './segment.ts';
+import { isPlainAck, type Segment } from './segment.ts';
+import { LOGIN } from './ssh-logins.ts';
 
 /** A request is stalled if it pauses for this long within its first BEGINNING_BYTES_MAX bytes. */
 const SILENCE_MIN_S = 3;
@@ -10,9 +11,11 @@ const BEGINNING_BYTES_MAX = 4_096;
 
 const WORD_BYTES_MAX = 100;
 
-const WAIT_BITS = 4;
+const WAIT_BITS = 5;
 const WAIT_MASK = 0b0111;
 const ACKED_EARLY = 0b1000;
+/** The newest segment was a keep-alive. */
+const PROBED = 0b1_0000;
 const SEQUENCE_MASK = -1 << WAIT_BITS;
 const waitOf = (words: Uint32Array, at: number): number => words[at + E.wait]! & WAIT_MASK;
 const setWait = (words: Uint32Array, at: number, wait: number): void => {
@@ -53,23 +56,50 @@ const isRetransmission = ({ words }: Connections, at: number, p: Segment): boole
 export const isBeyondSeen = ({ words }: Connections, at: number, sequence: number): boolean =>
   ((sequence << WAIT_BITS) - (words[at + E.wait]! & SEQUENCE_MASK)) >> WAIT_BITS > 0;
 
+/** A keep-alive lies one before its sender's next sequence number. That of Windows also has one byte (RFC 9293, 3.8.4). */
+const isKeepAlive = ({ turn, words }: Connections, at: number, p: Segment): boolean =>
+  p.payloadBytes <= 1 &&
+  isPlainAck(p.tcpFlags) &&
+  (turn.fromInitiator
+    ? (p.sequence + 1) << WAIT_BITS === (words[at + E.wait]! & SEQUENCE_MASK)
+    : p.sequence + 1 === words[at + E.answerNext]);
+
+/** Whether the payload of `p` is that of a keep-alive, or repeats the end of the newest response. */
+export const isOldPayload = (table: Connections, at: number, p: Segment): boolean => {
+  const { turn, words } = table;
+  if (isKeepAlive(table, at, p)) return true;
+  // A FIN takes a sequence number too.
+  const isLast = (words[at + E.answerNext]! - p.sequence - p.payloadBytes) >>> 0 <= 1;
+  if (turn.fromInitiator || !isLast) return false;
+  // After a gap, a response that has not begun yet was overtaken and not repeated.
+  const mayHaveGap = words[at + E.smallest]! <= LOGIN.possible;
+  return p.payloadBytes <= words[at + (mayHaveGap ? E.answered : E.answerBytes)]!;
+};
+
 /**
- * Whether the responder's segment `p` only acknowledges payload that the sensor has yet to see. It must not end the pause that precedes
- * that payload.
+ * Follows keep-alives, and returns whether the initiator's pause goes on after `p`. It does after a keep-alive and its reply, and after
+ * an acknowledgement of payload that the sensor has yet to see.
  */
-export const isEarlyAck = (table: Connections, at: number, p: Segment): boolean =>
-  p.payloadBytes === 0 &&
-  p.tcpFlags === TCP_FLAG.ack &&
-  table.words[at + E.state] === STATE.complete &&
-  isBeyondSeen(table, at, p.acknowledgement);
+export const followPause = (table: Connections, at: number, p: Segment): boolean => {
+  const { turn, words } = table;
+  if (words[at + E.state] !== STATE.complete) return false;
+  const wait = words[at + E.wait]!;
+  const wasProbed = (wait & PROBED) !== 0;
+  const isProbe = isKeepAlive(table, at, p);
+  words[at + E.wait] = isProbe ? wait | PROBED : wait & ~PROBED;
+  // Keep-alives without a reply show that the path is down, so the pause is not the initiator's doing.
+  if (isProbe) return !wasProbed;
+  if (p.payloadBytes > 0 || !isPlainAck(p.tcpFlags)) return false;
+  return wasProbed || (!turn.fromInitiator && isBeyondSeen(table, at, p.acknowledgement));
+};
 
 /** Whether the initiator's segment `p` has exactly the next sequence number. */
 export const isInSequence = ({ words }: Connections, at: number, p: Segment): boolean =>
   p.sequence << WAIT_BITS === (words[at + E.wait]! & SEQUENCE_MASK);
 
-/** Whether the initiator's segment `p` continues its payload without a gap. After a gap, an acknowledgement was not early. */
+/** Whether the initiator's segment `p` continues or ends its payload without a gap. After a gap, an acknowledgement was not early. */
 export const isNextPayload = (table: Connections, at: number, p: Segment): boolean =>
-  p.payloadBytes > 0 && isInSequence(table, at, p);
+  (p.payloadBytes > 0 || (p.tcpFlags & TCP_FLAG.fin) !== 0) && isInSequence(table, at, p);
 
 /** Notes whether the initiator's segment `p` acknowledges a response that the sensor has yet to see. */
 export const heedAcknowledgement = ({ words }: Connections, at: number, p: Segment): void => {

@@ -7,7 +7,7 @@ import { type Connections, E, HALF_BITS, LOW_HALF, REFUSALS_MAX, STATE } from '.
 import { forgetIgnored, hasRequest, holdRequest, isHeld, releaseRequest } from './fast-open.ts';
 import type { Segment } from './segment.ts';
 import { heedAnswer, heedGap } from './ssh-logins.ts';
-import { heedAcknowledgement, heedWait, isAckedEarly } from './stalls.ts';
+import { heedAcknowledgement, heedWait, isAckedEarly, isOldPayload } from './stalls.ts';
 import { CONTROL_BYTES_MAX } from './turn.ts';
 import { heedUpgrade, isUpgrading } from './web-sockets.ts';
 
@@ -380,6 +380,8 @@ export const followTcp = (
     table.words[at + E.state] = STATE.closed;
   }
   turn.stray ||= isUnheeded(table, at, p);
+  // The packet's volume has been counted, and it is no further request or response.
+  if (p.payloadBytes > 0 && isOldPayload(table, at, p)) p.payloadBytes = 0;
   heedWait(table, at, p);
   overhear(table, at, p);
   if (turn.fromInitiator) heedAcknowledgement(table, at, p);

@@ -61,7 +61,9 @@ const PULSE_BYTES_MAX = 6;
 const pulsesOf = ({ isBegun, upSegments, upBytes, downBytes }: Contact): number => {
   const bytesMax = PULSE_BYTES_MAX * upSegments;
   const isTiny = upBytes <= bytesMax && downBytes > 0 && downBytes <= bytesMax + PULSE_BYTES_MAX;
-  return isTiny && !isBegun && upSegments > 1 ? upSegments : 0;
+  // The keep-alives of TCP repeat one byte, whereas each message has new ones.
+  const messages = Math.min(upSegments, upBytes);
+  return isTiny && !isBegun && messages > 1 ? messages : 0;
 };
 
 /**
