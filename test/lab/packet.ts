@@ -14,6 +14,8 @@ export type LabPacket = {
   readonly sequence?: number;
   readonly acknowledgement?: number;
   readonly window?: number;
+  /** The length of the TCP options, a multiple of 4. They are written as zeros. */
+  readonly optionBytes?: number;
   /** The number of bytes after the transport header. */
   readonly payload?: number;
   /** The start of the payload. The rest is zeros. */
@@ -76,9 +78,10 @@ export const connectionKey = (protocol: number, one: string, other: string): str
 
 const isIcmp = (protocol: number): boolean => protocol === ICMP || protocol === ICMP6;
 
-const upperBytes = ({ protocol, fragmentAt = 0, payload = 0 }: LabPacket): number => {
+const upperBytes = (packet: LabPacket): number => {
+  const { protocol, fragmentAt = 0, payload = 0, optionBytes = 0 } = packet;
   if (fragmentAt > 0) return payload;
-  if (protocol === TCP) return 20 + payload;
+  if (protocol === TCP) return 20 + optionBytes + payload;
   if (protocol === SCTP) return 4 + payload;
   return protocol === UDP || isIcmp(protocol) ? 8 + payload : payload;
 };
@@ -87,7 +90,7 @@ export const ipBytesOf = (packet: LabPacket): number =>
   isArp(packet) ? ARP_BYTES : (isV4(packet.from) ? 20 : 40) + upperBytes(packet);
 
 const writeUpper = (view: DataView, at: number, packet: LabPacket): number => {
-  const { protocol, payload = 0 } = packet;
+  const { protocol, payload = 0, optionBytes = 0 } = packet;
   if ((packet.fragmentAt ?? 0) > 0) return at;
   if (isIcmp(protocol)) {
     view.setUint8(at, packet.icmpType ?? 8);
@@ -105,11 +108,11 @@ const writeUpper = (view: DataView, at: number, packet: LabPacket): number => {
   }
   view.setUint32(at + 4, packet.sequence ?? 0);
   view.setUint32(at + 8, packet.acknowledgement ?? 0);
-  view.setUint8(at + 12, 0x50);
+  view.setUint8(at + 12, (20 + optionBytes) << 2);
   view.setUint8(at + 13, packet.flags ?? 0);
   view.setUint16(at + 14, packet.window ?? 64_240);
   view.setUint16(at + 16, packet.serial ?? 0);
-  return at + 20;
+  return at + 20 + optionBytes;
 };
 
 /**
@@ -169,7 +172,10 @@ export const captureOf = (
   const ordered = packets.toSorted((a, b) => a.timeUs - b.timeUs);
   const lengthOf = (packet: LabPacket): number => ETHERNET_BYTES + ipBytesOf(packet);
   const keptOf = (packet: LabPacket): number =>
-    Math.min(lengthOf(packet), Math.max(snapBytes, HEADERS_BYTES + (packet.text?.length ?? 0)));
+    Math.min(
+      lengthOf(packet),
+      Math.max(snapBytes, HEADERS_BYTES + (packet.optionBytes ?? 0) + (packet.text?.length ?? 0)),
+    );
   const size = ordered.reduce(
     (sum, packet) => sum + RECORD_BYTES + keptOf(packet),
     FILE_HEADER_BYTES,
