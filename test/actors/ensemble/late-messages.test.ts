@@ -39,11 +39,11 @@ const keepAlive: Act = (line, { packets }) => {
 };
 
 const pings =
-  (rounds: number, isAnswered: boolean): Act =>
+  (rounds: number, isAnswered: boolean, bytes = 28): Act =>
   (line) => {
     for (let round = 0; round < rounds; round += 1) {
       line.wait(25e6);
-      line.say('client', 28, RECORD);
+      line.say('client', bytes, RECORD);
       if (isAnswered) line.say('server', 24, RECORD);
     }
   };
@@ -70,7 +70,12 @@ test.each<[string, Act[]]>([
 });
 
 test('a slow request that begins after keep-alives is dropped', async () => {
-  expect(await actionsOf(load, keepAlive, pings(8, false))).toEqual(['drop']);
+  expect(await actionsOf(load, keepAlive, pings(8, false, 30))).toEqual(['drop']);
+});
+
+test('pieces with the size of a heartbeat are only rate-limited, with or without keep-alives', async () => {
+  expect(await actionsOf(load, pings(8, false))).toEqual(['rate_limit']);
+  expect(await actionsOf(load, keepAlive, pings(8, false))).toEqual(['rate_limit']);
 });
 
 test('a client whose pings are no longer answered is not dropped', async () => {
