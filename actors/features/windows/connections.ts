@@ -288,7 +288,9 @@ export const follow = (table: Connections, p: Segment): Turn => {
     return turn;
   }
   const pause = p.second - table.words[at + E.lastSecond]!;
-  if (pause > idle && turn.fromInitiator && isNextPayload(table, at, p)) turn.idleSeconds = pause;
+  // Without keep-alives, a longer pause would have begun the conversation anew.
+  const isBridged = pause > idle && pause <= IDLE_MAX_S;
+  if (isBridged && turn.fromInitiator && isNextPayload(table, at, p)) turn.idleSeconds = pause;
   if (!followPause(table, at, p)) table.words[at + E.lastSecond] = p.second;
   if (p.protocol === TCP) {
     turn.isAfterEnd =

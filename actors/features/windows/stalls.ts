@@ -67,6 +67,8 @@ const isKeepAlive = ({ turn, words }: Connections, at: number, p: Segment): bool
 /** Whether the payload of `p` is that of a keep-alive, or repeats the end of the newest response. */
 export const isOldPayload = (table: Connections, at: number, p: Segment): boolean => {
   const { turn, words } = table;
+  // Scrubbed and generated captures may have no sequence numbers.
+  if (p.sequence === 0) return false;
   if (isKeepAlive(table, at, p)) return true;
   // A FIN takes a sequence number too.
   const isLast = (words[at + E.answerNext]! - p.sequence - p.payloadBytes) >>> 0 <= 1;
@@ -85,12 +87,15 @@ export const followPause = (table: Connections, at: number, p: Segment): boolean
   if (words[at + E.state] !== STATE.complete) return false;
   const wait = words[at + E.wait]!;
   const wasProbed = (wait & PROBED) !== 0;
-  const isProbe = isKeepAlive(table, at, p);
+  // After a response, small messages in step with the keep-alives may be the heartbeats of a WebSocket.
+  const isProbe = isKeepAlive(table, at, p) && !mayHaveResponded(table, at);
   words[at + E.wait] = isProbe ? wait | PROBED : wait & ~PROBED;
   // Keep-alives without a reply show that the path is down, so the pause is not the initiator's doing.
   if (isProbe) return !wasProbed;
   if (p.payloadBytes > 0 || !isPlainAck(p.tcpFlags)) return false;
-  return wasProbed || (!turn.fromInitiator && isBeyondSeen(table, at, p.acknowledgement));
+  // The responder must have been heard just now, or a flood could reply to its own keep-alives.
+  if (turn.fromInitiator) return wasProbed && p.second - words[at + E.expected]! <= AT_ONCE_S;
+  return wasProbed || isBeyondSeen(table, at, p.acknowledgement);
 };
 
 /** Whether the initiator's segment `p` has exactly the next sequence number. */
@@ -196,6 +201,12 @@ const heedReplies = ({ words, turn }: Connections, at: number, p: Segment): void
 /** Whether the TLS server has responded to a request, which it never does for a client that withholds the end of its headers. */
 export const hasResponded = ({ words }: Connections, at: number): boolean =>
   words[at + E.http2] === RESPONDED;
+
+/** Whether the TLS server has sent something after the client's keys, if only session tickets. */
+const mayHaveResponded = ({ words }: Connections, at: number): boolean =>
+  words[at + E.speech] === SPEECH.secret &&
+  words[at + E.http2]! >= HTTP2 &&
+  words[at + E.http2] !== KEYED;
 
 const followsReply = (table: Connections, at: number, p: Segment): boolean =>
   isWordAfterPause(table, p) &&

@@ -1,11 +1,11 @@
 /** What is reported depends on what programs do, and not on how their TCP stacks and paths carry it. */
 import { expect, test } from 'vitest';
 import { CONTEXT } from '#proto/context.ts';
-import { FLOW, recordsOf } from '#proto/flow-batch.ts';
+import { FLOW, recordsOf, TCP_FLAG } from '#proto/flow-batch.ts';
 import { meterBytes } from '#test/kit/traffic/metering.ts';
 import { probing, REAL_STACKS, type Rewrite } from '#test/kit/traffic/real-stacks.ts';
 import { incidentsOf } from '#test/kit/traffic/staged.ts';
-import { captureOf } from '#test/lab/packet.ts';
+import { captureOf, type LabPacket } from '#test/lab/packet.ts';
 import { newScene, type Scene } from '#test/lab/scene.ts';
 import { type Talk, talk } from '#test/lab/talk.ts';
 
@@ -116,4 +116,71 @@ test('a full window is seen in an acknowledgement that signals congestion', () =
   const packets = REAL_STACKS.ecn(scene.packets).map((p) => ({ ...p, window: 0 }));
   const { columns } = meterBytes(captureOf(packets)).batches[0]!;
   expect(FLOW.get.context(recordsOf(columns), 0) & CONTEXT.stalled).toBe(CONTEXT.stalled);
+});
+
+const greeted = sessions(1, VENDOR, (line) => {
+  line.say('server', 20, 'go on');
+  line.wait(22e6);
+  line.say('client', 1, '?');
+  line.say('server', 9, 'bye');
+});
+
+test.each<[string, (p: LabPacket) => readonly LabPacket[]]>([
+  [
+    'a repeated SYN',
+    (p) => (p.flags === TCP_FLAG.syn ? [{ ...p, timeUs: p.timeUs - 7e6 }, p] : [p]),
+  ],
+  [
+    'a FIN after keep-alives',
+    (p) => [p.text === '?' ? { ...p, payload: 0, flags: TCP_FLAG.fin | TCP_FLAG.ack } : p],
+  ],
+  ['a missed request after keep-alives', (p) => (p.text === '?' ? [] : [p])],
+])('the response to %s is no order', (_, change) => {
+  const scene = newScene(1, { oneWay: false, v6: false });
+  greeted(scene);
+  const packets = probing(['client'], 0, 15)(scene.packets).flatMap(change);
+  expect(meterBytes(captureOf(packets)).flows.map(({ wakes }) => wakes)).toEqual([0]);
+});
+
+/** TLS clients that send a few unanswered bytes after each pause. */
+const trickling = (responseBytes: number, pauseS: number): Make =>
+  sessions(150, 443, (line) => {
+    for (const [i, bytes] of [517, 3_000, 480, responseBytes].entries()) {
+      line.say(i % 2 === 0 ? 'client' : 'server', bytes, i < 2 ? '\x16\x03\x01' : '\x17\x03\x03');
+    }
+    for (let i = 0; i < 3; i += 1) {
+      line.wait(pauseS * 1e6);
+      line.say('client', 30, '\x17\x03\x03');
+    }
+  });
+
+test.each<[string, Make, string[]]>([
+  ['accuse no heartbeats that follow a response', trickling(200, 30.1), []],
+  ['accuse no messages that are minutes apart', trickling(0, 180.1), []],
+  ['hide no slow request over TLS', trickling(0, 15.1), ['dos drop']],
+])('keep-alives %s', async (_, make, report) => {
+  expect(await reportOf([make], probing(['server'], 0, 15))).toEqual(report);
+});
+
+test('a flood that replies to its own keep-alives is reported', async () => {
+  const flood = (p: LabPacket): readonly LabPacket[] =>
+    Array.from({ length: 8_000 }, (_, i) => ({
+      ...p,
+      timeUs: p.timeUs + i * 1_200,
+      payload: i % 2,
+      sequence: p.sequence! - (i % 2),
+    }));
+  const rewrite: Rewrite = (all) => all.flatMap((p) => (p.flags === TCP_FLAG.ack ? flood(p) : p));
+  expect(await reportOf([sessions(4, 80, () => undefined)], rewrite)).toEqual(['dos rate_limit']);
+});
+
+test('refusals count in a capture without sequence numbers', async () => {
+  const guesses = sessions(2, 21, (line) => {
+    for (let i = 10; i < 40; i += 1) {
+      line.say('client', 12, `PASS abc${i}\r\n`);
+      line.say('server', 22, '530 Login incorrect.');
+    }
+  });
+  const scrub: Rewrite = (all) => all.map((p) => ({ ...p, sequence: 0, acknowledgement: 0 }));
+  expect(await reportOf([guesses], scrub)).toEqual(['brute_force rate_limit']);
 });
