@@ -4,19 +4,24 @@
  * the rest becomes a new flow; the first packet counts twice in the lengths; flag counts stop at 1;
  * ratios are rounded down. Timestamps have no seconds, as in the published tables.
  */
+import { crc32 } from 'node:zlib';
 import { config } from '#actors/features/config.ts';
 import { createMeter, type FlowBatch } from '#actors/features/meter/meter.ts';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
+import { tableSteps } from '#actors/telemetry/flows/file-reading.ts';
+import type { Reporter, Step } from '#actors/telemetry/step.ts';
 import {
   BATCH_MAX,
   CLOSE_REASONS,
   F,
+  FEATURE_NAMES,
   FLOW,
   PACKET,
   recordsOf,
   TCP_FLAG,
   vectorAt,
 } from '#proto/flow-batch.ts';
+import { formatIp } from '#proto/ip.ts';
 import { captureOf, type LabPacket, TCP } from './packet.ts';
 
 const MINUTE_US = 60e6;
@@ -103,4 +108,38 @@ export const foreignTable = (packets: readonly LabPacket[]): readonly FlowBatch[
     batches.push(...meter.take(true));
   }
   return batches.map((batch) => distort(batch, firstBytes));
+};
+
+/** With `hashed`, only flows with a FIN are written as they end. The rest follow in no order, as when CICFlowMeter empties its table. */
+export const ROW_ORDERS = ['ended', 'hashed'] as const;
+export type RowOrder = (typeof ROW_ORDERS)[number];
+
+/** The rows as the text of a file. */
+export const textOf = (batches: readonly FlowBatch[], order: RowOrder): string => {
+  const rows = batches.flatMap(({ count, vectors, columns }) =>
+    Array.from({ length: count }, (_, row) => {
+      const [view, vector] = [recordsOf(columns), vectorAt(vectors, row)];
+      const ends = [FLOW.address.source(view, row), FLOW.address.destination(view, row)];
+      const line = `${ends.map(formatIp)},${FLOW.get.firstUs(view, row) / 1e6},${vector}\n`;
+      const hasEnded = vector[F.fin_flag_cnt]! > 0;
+      return { line, place: hasEnded ? FLOW.get.lastUs(view, row) : 2 ** 52 + crc32(line) };
+    }),
+  );
+  if (order === 'hashed') rows.sort((a, b) => a.place - b.place);
+  return `src_ip,dst_ip,timestamp,${FEATURE_NAMES}\n${rows.map(({ line }) => line).join('')}`;
+};
+
+/** Reads the text of a table as the product reads a file, or a pipe. */
+export const stepsOfText = (
+  text: string,
+  isPipe = false,
+  log: Reporter['log'] = () => undefined,
+): AsyncIterable<Step> => {
+  const file = { name: 'lab.csv', path: 'lab.csv', bytes: text.length, modifiedMs: 0, isPipe };
+  const chunks = async function* (): AsyncGenerator<Uint8Array, void, void> {
+    yield Buffer.from(text);
+  };
+  const none = (): undefined => undefined;
+  const opened = { chunks, fault: none, error: none, close: none };
+  return tableSteps(file, opened, 0, BATCH_MAX, [], undefined, { emit: none, log });
 };

@@ -1,4 +1,4 @@
-/** Rows are analysed in the order of their table, so the windows of one that is not sorted by time show traffic that never happened. */
+/** The rows of a pipe or a database are analysed as they come. If they are not sorted by time, the windows show traffic that never happened. */
 import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import type { RowBatch } from './rows.ts';
 

@@ -11,7 +11,10 @@ import { straysIn } from '../stray-times.ts';
 import { flawsOf } from './flaws.ts';
 import { type FlowReader, flowReader } from './reader.ts';
 import type { LabelTable, RowBatch } from './rows.ts';
+import { SORTED_ROWS_MAX, sorterOf } from './sorting.ts';
 import type { DateOrder } from './times.ts';
+
+const IN_PARTS = `its rows are out of order, and only ${SORTED_ROWS_MAX} are sorted at a time, so attacks may be missed or reported falsely: sort the table by time, oldest first`;
 
 const batchOf = (rows: RowBatch): SourceBatch => ({
   shape: 'rows',
@@ -77,20 +80,29 @@ export async function* tableSteps(
     counted = reader.counts.rows;
     say(reader.layout()?.columns, isEnd);
   };
+  // The rows of a pipe cannot wait for later ones, which may be hours away.
+  const sorter = file.isPipe ? undefined : sorterOf();
   let head: Uint8Array | undefined;
   for await (const chunk of opened.chunks()) {
     head ??= chunk.slice(0, FOREIGN_BYTES);
     const batches = chunk === DUE ? reader.begun() : reader.push(chunk);
-    for (const rows of batches) see(rows);
-    if (chunk === DUE) tell(false);
-    for (const rows of batches) yield { batch: batchOf(rows), fileEnd: false };
+    for (const rows of sorter?.pass(batches, false) ?? batches) {
+      see(rows);
+      if (chunk === DUE) tell(false);
+      yield { batch: batchOf(rows), fileEnd: false };
+    }
+    if (chunk === DUE && batches.length === 0) tell(false);
     if (reader.fault() !== undefined) break;
   }
   const rest = reader.end();
-  for (const rows of rest) see(rows);
-  const last = rest.pop();
-  for (const rows of rest) yield { batch: batchOf(rows), fileEnd: false };
+  let last: RowBatch | undefined;
+  for (const rows of sorter?.pass(rest, true) ?? rest) {
+    see(rows);
+    if (last !== undefined) yield { batch: batchOf(last), fileEnd: false };
+    last = rows;
+  }
   tell(true);
+  if (sorter !== undefined && sorter.parts() > 1) report.log('warn', `${file.path}: ${IN_PARTS}`);
   const mistaken = reader.layout() === undefined && head && mistakenFor('flows', head);
   const fault = mistaken ? `it ${mistaken}` : (reader.fault() ?? opened.fault());
   const account = accountOf(reader, reasons, fault && `${file.path}: ${fault}`);

@@ -1,27 +1,14 @@
 import { expect, test } from 'vitest';
 import type { FlowBatch } from '#actors/features/meter/meter.ts';
 import type { Step } from '#actors/telemetry/step.ts';
-import { bytesOf, FLOW, recordsOf, TCP_FLAG, vectorAt } from '#proto/flow-batch.ts';
-import { foreignTable } from '#test/lab/foreign-table.ts';
+import { bytesOf, TCP_FLAG } from '#proto/flow-batch.ts';
+import { foreignTable, stepsOfText, textOf } from '#test/lab/foreign-table.ts';
 import { type LabPacket, TCP } from '#test/lab/packet.ts';
 import { make, scenarioNamed } from '#test/lab/scenarios.ts';
 import { isNamed } from '../../../bench/detection/evaluation/flow-votes.ts';
 import { judge } from '../../../bench/detection/evaluation/run.ts';
 
 type Rows = Pick<FlowBatch, 'count' | 'vectors' | 'columns'>;
-
-/** Sorts the rows by time, as the documentation asks. */
-const sorted = (tables: readonly Rows[]): Rows[] =>
-  tables
-    .flatMap(({ count, vectors, columns }) =>
-      Array.from({ length: count }, (_, row) => ({
-        count: 1,
-        vectors: vectorAt(vectors, row).slice(),
-        columns: columns.slice(row * FLOW.size, (row + 1) * FLOW.size),
-        firstUs: FLOW.get.firstUs(recordsOf(columns), row),
-      })),
-    )
-    .sort((a, b) => a.firstUs - b.firstUs);
 
 const judgeTable = (tables: readonly Rows[], ml: boolean): ReturnType<typeof judge> => {
   const steps = tables.map(
@@ -45,7 +32,8 @@ test('of ordinary flows in a table of the original CICFlowMeter, at most one in 
 });
 
 const threatsIn = async (packets: readonly LabPacket[]): Promise<string[]> => {
-  const { incidents } = await judgeTable(sorted(foreignTable(packets)), false);
+  const steps = stepsOfText(textOf(foreignTable(packets), 'ended'));
+  const { incidents } = await judge(steps, { ml: false });
   return [...new Set(incidents.map(({ threat }) => threat))];
 };
 
@@ -67,7 +55,7 @@ test('in a table without seconds, a scan among decoys is no flood', async () => 
   expect(await threatsIn(syns(6_000, 12, (round) => 1 + round))).toEqual(['port_scan']);
 });
 
-test('browsers and monitors with silent servers are no scanners, although no flag is counted twice', async () => {
+test('browsers and monitors with silent servers are no scanners, although the rows are unsorted and count no flag twice', async () => {
   const { packets } = make(scenarioNamed('coffee-break'), 'development', 3);
   expect(await threatsIn(packets)).toEqual([]);
 });

@@ -305,21 +305,6 @@ test.each([0, 1])('a table with %i SYNs is warned of only if it has none', async
   expect(opened.log.filter((line) => /^warn .* pyflowmeter/.test(line))).toHaveLength(1 - syns);
 });
 
-test.each([
-  ['newest first', (k: number) => -10 * k, 1],
-  ['shuffled', (k: number) => 100 * ((k * 17 + 39) % 40), 1],
-  ['an afternoon without PM', (k: number) => 10 * k - (k < 10 ? 0 : 43_200), 0],
-  ['one row of the next day', (k: number) => 10 * k + (k === 3 ? 86_400 : 0), 0],
-  ['by their ends, with some long flows', (k: number) => 10 * k - (k % 4 === 0 ? 120 : 0), 0],
-])('the log asks to sort a table only if most rows are out of order: %s', async (_, at, times) => {
-  const zeros = FEATURE_NAMES.map(() => 0).join(',');
-  const rows = Array.from({ length: 40 }, (_, k) => `${1_700_000_000 + at(k)},${zeros}\n`);
-  const file = put('flows.csv', `timestamp,${TABLE}${rows.join('')}`);
-  const opened = await open({ kind: 'flows', path: file }, { batchMax: 16 });
-  await readAll(opened);
-  expect(opened.log.filter((line) => /^warn .* sort the table/.test(line))).toHaveLength(times);
-});
-
 test('made-up traffic has been under way before the first batch: flows have ended in it already', async () => {
   const opened = await open({ kind: 'synthetic' });
   const meter = createMeter(featuresConfig.parse({}));
