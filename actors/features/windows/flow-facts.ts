@@ -45,6 +45,10 @@ export type Facts = {
   readonly rst: number;
   /** Both sides sent payload. */
   readonly talked: boolean;
+  /** How far the flow counts as a connection that went on after its SYN, 0..1. That proves no address. */
+  readonly engaged: number;
+  /** In a table whose flags do not prove the handshake, both sides sent more than padding. */
+  readonly isUncountedSession: boolean;
   /** The TCP server has sent data or a FIN, which it does only in a connection that it has accepted. */
   readonly isAccepted: boolean;
   /** Both sides took part in the TCP connection according to the exporter, whether or not the flow includes its start. */
@@ -113,6 +117,11 @@ const isEmptyProbe = (at: (feature: number) => number, marks: number): boolean =
 /** The original CICFlowMeter counts the padding of a short Ethernet frame as payload. */
 const PADDING_BYTES = 6;
 
+const hasClientData = (at: (feature: number) => number): boolean =>
+  at(F.totlen_fwd_pkts) > PADDING_BYTES * at(F.tot_fwd_pkts);
+const hasServerData = (at: (feature: number) => number): boolean =>
+  at(F.totlen_bwd_pkts) > PADDING_BYTES * at(F.tot_bwd_pkts);
+
 /**
  * The original CICFlowMeter counts no flag twice. A handshake then shows in the server's data, or in a client that is answered and
  * sends more than SYNs. A SYN scan sends only one more packet, its reset.
@@ -120,14 +129,26 @@ const PADDING_BYTES = 6;
 const hasUncountedHandshake = (at: (feature: number) => number): boolean => {
   const [forward, backward] = [at(F.tot_fwd_pkts), at(F.tot_bwd_pkts)];
   if (at(F.syn_flag_cnt) !== 1 || forward < 2 || backward === 0) return false;
-  if (at(F.totlen_bwd_pkts) > PADDING_BYTES * backward) return true;
+  if (hasServerData(at)) return true;
   return forward > backward + 1 && at(F.totlen_fwd_pkts) > 0;
+};
+
+/** Health checks are empty, and so are floods of connections. This share shows that the server accepts, and leaves their number to decide. */
+const EMPTY_ENGAGED = 0.1;
+
+/** A table's row that counts one SYN never shows a handshake. A SYN of a flood has no FIN after it, but may be padded. */
+const engagedOfRow = (at: (feature: number) => number, talked: boolean): number => {
+  if (at(F.syn_flag_cnt) !== 1) return Number(talked);
+  const isAnswered = at(F.tot_fwd_pkts) > 1 && at(F.tot_bwd_pkts) > 0;
+  const isClosed = isAnswered && at(F.fin_flag_cnt) > 0 && at(F.rst_flag_cnt) === 0;
+  if (hasClientData(at) || hasServerData(at)) return Number(talked || isClosed);
+  if (isAnswered && talked) return 1;
+  return isClosed ? EMPTY_ENGAGED : 0;
 };
 
 /** Row `row` of `columns` (FLOW records), with its vector. */
 export const factsOf = (columns: DataView, row: number, vectors: Float32Array): Facts => {
-  const from = row * FEATURE_COUNT;
-  const at = (index: number): number => vectors[from + index] ?? 0;
+  const at = (index: number): number => vectors[row * FEATURE_COUNT + index] ?? 0;
   const marks = FLOW.get.marks(columns, row);
   const isExported = (marks & FLOW_MARK.exported) !== 0;
   const isTcp = FLOW.get.protocol(columns, row) === TCP;
@@ -186,6 +207,8 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     synAck,
     rst: backward > 0 ? known(at(F.rst_flag_cnt)) : 0,
     talked,
+    engaged: isExported ? Number(talked) : engagedOfRow(at, talked),
+    isUncountedSession: isUncounted && hasClientData(at) && hasServerData(at),
     isAccepted: backBytes > 0 || at(F.fin_flag_cnt) > 1,
     isConnection:
       isMade || (wentOn && foreBytes > 0) || (isTcp && !begun && backward > 0 && !isReset),
@@ -238,8 +261,8 @@ export const readFlow = (
   // A flow has no payload to inspect, so traffic to a web port is presumed to be web traffic.
   turn.speech = WEB_PORTS.has(p.destinationPort) ? SPEECH.secret : SPEECH.unseen;
   if ((get.doubts(columns, row) & DOUBT.shell) !== 0) turn.speech = SPEECH.ssh;
-  // Its pages show that the client is a browser, also where a table's flags do not prove the handshake.
-  if (turn.settled && isWeb(turn) && !facts.isExported && facts.syn > 0) turn.closed = true;
+  // Pages and failed logins are told from the sizes of a finished session. Neither leads to a drop.
+  if (facts.isUncountedSession) turn.closed = true;
   // If the responses are not reported, a web server is presumed to have sent as much as its client.
   const isUntold = facts.isHalf || Number.isNaN(vectors[from + F.tot_bwd_pkts]);
   if (turn.settled && isWeb(turn) && isUntold) {

@@ -87,7 +87,7 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
     if (destinationPort === DNS) plus(host, C.questions, facts.perSecond);
   } else if (!isIcmp(protocol)) plus(host, C.otherPackets, packets);
   if (windows.connections.turn.completed) plus(host, C.handshakes, novelty);
-  if (facts.talked && facts.syn > 0) plus(host, C.engaged, novelty);
+  if (facts.engaged > 0 && facts.syn > 0) plus(host, C.engaged, facts.engaged * novelty);
   if (verdict.isRetry) plus(host, C.retries, facts.syn * (1 - RETRY_WEIGHT));
   if (verdict.unasked > 0) plus(host, unaskedOf(protocol), verdict.unasked);
   if (verdict.reflected > 0) {
@@ -100,7 +100,7 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
   }
   if (verdict.requests > 0) countPresumedRequests(windows, host, verdict.requests, facts);
   // Shares are fractions, so their floating-point sum depends on the order of addition.
-  if (facts.isExported) settle(host);
+  if (facts.isExported || facts.engaged % 1 !== 0) settle(host);
   const length = packets > 0 ? (facts.bytes / packets) >>> 6 : 0;
   weigh(host.numbers, host.at, LENGTH_CLASSES, Math.min(HISTOGRAM_BINS - 1, length));
   countPorts(host, sourcePort, destinationPort, protocol, second);

@@ -64,3 +64,42 @@ test('closed ports show a scan although their resets are padded', async () => {
   const { packets } = make(scenarioNamed('horizontal-connect'), 'development', 1);
   expect(await threatsIn(packets)).toEqual(['port_scan']);
 });
+
+const { syn, ack, fin } = TCP_FLAG;
+type Sent = readonly [by: 'client' | 'server', flags: number, payload?: number];
+
+/** Connections within one minute, in which these segments are sent between the handshake and the client's FIN. */
+const sessions = (count: number, clients: number, port: number, ...sent: Sent[]): LabPacket[] => {
+  const all: Sent[] = [
+    ['client', syn],
+    ['server', syn | ack],
+    ['client', ack],
+    ...sent,
+    ['client', fin | ack],
+  ];
+  return syns(count, clients, () => port).flatMap((first) => {
+    const back = { from: first.to, to: first.from, fromPort: port, toPort: first.fromPort! };
+    return all.map(([by, flags, payload = 0], k) => ({
+      ...{ ...first, ...(by === 'server' && back) },
+      ...{ timeUs: first.timeUs + 100 * k, flags, payload },
+    }));
+  });
+};
+
+test('health checks and reports to a silent server are no SYN flood', async () => {
+  expect(await threatsIn(sessions(1_200, 12, 8080))).toEqual([]);
+  expect(await threatsIn(sessions(5_000, 200, 2003, ['client', ack, 300]))).toEqual([]);
+});
+
+test('many empty connections are a flood, and so are padded SYNs with padded answers', async () => {
+  expect(await threatsIn(sessions(6_000, 200, 80))).toEqual(['ddos']);
+  const halfOpen = sessions(5_000, 200, 80).filter(({ flags = 0 }) => (flags & syn) !== 0);
+  expect(await threatsIn(halfOpen.map((packet) => ({ ...packet, payload: 2 })))).toEqual(['ddos']);
+});
+
+test('short FTP sessions are password guesses, unless the client only says QUIT', async () => {
+  const saying = (bytes: number): LabPacket[] =>
+    sessions(100, 1, 21, ['server', ack, 40], ['client', ack, bytes], ['server', ack, 40]);
+  expect(await threatsIn(saying(30))).toEqual(['brute_force']);
+  expect(await threatsIn(saying(6))).toEqual([]);
+});
