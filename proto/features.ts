@@ -108,3 +108,6 @@ export const areFinite = (values: Float32Array): boolean => {
 /** A vector that is not 79 finite numbers never reaches a model. */
 export const isVector = (vector: Float32Array): boolean =>
   vector.length === FEATURE_COUNT && areFinite(vector);
+
+/** The original CICFlowMeter counts the padding of a short Ethernet frame as payload. */
+export const PADDING_BYTES = 6;

@@ -2,8 +2,10 @@
  * The facts of a finished flow, for sources without packets. They are also expressed as a segment from the initiator and its effect
  * on the conversation, so that the exemptions for packets apply to flows too.
  */
+
 import { hidesOpenConnections, isOfLog } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { PADDING_BYTES } from '#proto/features.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, isIcmp, SEGMENT_REPEATS_MAX, USER_PORT_FROM } from '#proto/ip.ts';
 import { WEB_PORTS } from '#proto/service-ports.ts';
@@ -113,9 +115,6 @@ const isEmptyProbe = (at: (feature: number) => number, marks: number): boolean =
   at(F.totlen_fwd_pkts) === 0 &&
   at(F.dst_port) > 0 &&
   at(F.dst_port) < USER_PORT_FROM;
-
-/** The original CICFlowMeter counts the padding of a short Ethernet frame as payload. */
-const PADDING_BYTES = 6;
 
 const hasClientData = (at: (feature: number) => number): boolean =>
   at(F.totlen_fwd_pkts) > PADDING_BYTES * at(F.tot_fwd_pkts);

@@ -4,11 +4,12 @@
  */
 
 import { hex } from '#proto/bytes.ts';
-import { FLOW } from '#proto/flow-batch.ts';
+import { PADDING_BYTES } from '#proto/features.ts';
+import { CLOSE_REASONS, F, FEATURE_COUNT, FLOW, flowHandshake } from '#proto/flow-batch.ts';
 import { type Lru, peek, touch } from '#proto/lru.ts';
 import { isAttempt } from './attempts.ts';
 import { goesOut, type Home, networkOf } from './home.ts';
-import type { Hosts } from './hosts.ts';
+import { type Hosts, noteAudience } from './hosts.ts';
 
 /** SSH, Telnet, SMB, SQL Server, RDP, Android debugging (ADB) and router management (TR-069). */
 const PORTS: ReadonlySet<number> = new Set([22, 23, 445, 1433, 2222, 2323, 3389, 5555, 7547]);
@@ -23,6 +24,13 @@ const WITHIN_S = 600;
 export const STRANGE_NETWORKS = 16;
 const { get, address } = FLOW;
 
+/** Some tables prove no handshake, so their rows never become contacts. The server's data still shows that it was reached. */
+const isReachedInTable = (view: DataView, row: number, vectors: Float32Array): boolean =>
+  CLOSE_REASONS[get.closeReason(view, row)] === 'row' &&
+  flowHandshake(view, row) === 'syn' &&
+  vectors[row * FEATURE_COUNT + F.totlen_bwd_pkts]! >
+    PADDING_BYTES * vectors[row * FEATURE_COUNT + F.tot_bwd_pkts]!;
+
 /** Returns the number of external networks that the host has probed without a response, if it reaches the limit. */
 export const seek = (
   strangers: Strangers,
@@ -36,6 +44,9 @@ export const seek = (
   if (protocol !== TCP && protocol !== UDP) return undefined;
   const ports = protocol === TCP ? PORTS : DATAGRAM_PORTS;
   if (!ports.has(get.destinationPort(view, row))) return undefined;
+  if (isReachedInTable(view, row, vectors) && goesOut(home, view, row)) {
+    noteAudience(hosts, hex(address.destination(view, row)), hex(address.source(view, row)));
+  }
   if (get.forwardPackets(view, row) !== get.packets(view, row)) return undefined;
   if (protocol === TCP && !isAttempt(view, row, vectors)) return undefined;
   if (!goesOut(home, view, row)) return undefined;

@@ -103,3 +103,8 @@ test('short FTP sessions are password guesses, unless the client only says QUIT'
   expect(await threatsIn(saying(30))).toEqual(['brute_force']);
   expect(await threatsIn(saying(6))).toEqual([]);
 });
+
+test('a host that loses contact with its SSH servers is no worm', async () => {
+  const { packets } = make(scenarioNamed('lookalikes'), 'development', 10);
+  expect(await threatsIn(packets)).toEqual([]);
+});
