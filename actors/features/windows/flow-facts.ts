@@ -2,7 +2,6 @@
  * The facts of a finished flow, for sources without packets. They are also expressed as a segment from the initiator and its effect
  * on the conversation, so that the exemptions for packets apply to flows too.
  */
-
 import { hidesOpenConnections, isOfLog } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { PADDING_BYTES } from '#proto/features.ts';
