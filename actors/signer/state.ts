@@ -1,6 +1,5 @@
 /** What the signer holds in memory of the detections in its outbox. */
-import { defaultParameters } from '#proto/genesis.ts';
-import { TOPICS } from '#proto/wire/topics.ts';
+import { TIMESTAMP_TOLERANCE_S, TOPICS } from '#proto/wire/topics.ts';
 import { type Outgoing, type Publisher, publisher } from '#runtime/bus/publisher.ts';
 import type { SignerConfig } from './config.ts';
 import type { Release } from './envelope.ts';
@@ -80,7 +79,7 @@ const FRESH_MIN_MS = 1_000;
 
 /** The range of `resignAfterMs` fits the default genesis. A stricter chain would reject the detections that have waited for the bus. */
 export const freshMsOf = ({ resignAfterMs }: SignerConfig, skewMs: number | undefined): number =>
-  skewMs === undefined || skewMs >= defaultParameters.blockTimeSkewMs
+  skewMs === undefined || skewMs >= TIMESTAMP_TOLERANCE_S * 1000
     ? resignAfterMs
     : Math.min(resignAfterMs, Math.max(FRESH_MIN_MS, FRESH_SHARE * skewMs));
 
