@@ -7,6 +7,7 @@ import { inspect } from 'node:util';
 import type pg from 'pg';
 import { cannotBeRead } from '#proto/secret-file.ts';
 import { textOf } from '#proto/text.ts';
+import { trustIn } from './authorities.ts';
 import { CERTIFICATE_REMEDIES } from './certificate-faults.ts';
 
 export type ServerPlace = {
@@ -42,6 +43,11 @@ export const connectionTo = ({ url, passwordFile }: ServerPlace): pg.ClientConfi
   full.password = '';
   full.searchParams.set('password', passwordIn(passwordFile));
   return { connectionString: full.href.replace(STAND_IN, '/') };
+};
+
+/** Call this before connecting. `pg` replaces any TLS options that it is given with those of the URL, so they are amended afterwards. */
+export const trustAuthorities = ({ ssl }: { readonly ssl: pg.ClientConfig['ssl'] }): void => {
+  if (typeof ssl === 'object') Object.assign(ssl, trustIn(ssl.ca));
 };
 
 const HOSTS = /^(\w+:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/;

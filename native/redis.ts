@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { createClient } from '@redis/client';
+import { trustIn } from './authorities.ts';
 import { CERTIFICATE_REMEDIES } from './certificate-faults.ts';
 import { keyPairFault } from './key-pair.ts';
 import { ENCODE, hasStrayAt, passwordIn } from './postgres.ts';
@@ -119,7 +120,7 @@ const contextOf = (named: URLSearchParams): SecureContext => {
   );
   const fault = given.cert && given.key && keyPairFault(given.cert, given.key);
   if (fault !== undefined) throw new Error(`sslcert and sslkey in the URL of Redis: ${fault}`);
-  return createSecureContext(given);
+  return createSecureContext({ ...given, ...trustIn(given.ca) });
 };
 
 const INVALID = `the URL of Redis is not valid: check host and port, and ${ENCODE}`;

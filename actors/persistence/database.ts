@@ -5,7 +5,7 @@
  */
 import pg from 'pg';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
-import { faultCode, passwordIn } from '#native/postgres.ts';
+import { faultCode, passwordIn, trustAuthorities } from '#native/postgres.ts';
 import { MIGRATIONS } from './migrations.ts';
 import { openServers } from './servers.ts';
 
@@ -196,10 +196,12 @@ export const migrate = async ({
 };
 
 /** Returns a client class that reads the password file for each connection, so that a new password needs no restart. */
-const clientWith = (passwordFile: string): typeof pg.Client =>
+const clientWith = (passwordFile: string | undefined): typeof pg.Client =>
   class extends pg.Client {
     constructor(config?: string | pg.ClientConfig) {
       super(config);
+      trustAuthorities(this);
+      if (passwordFile === undefined) return;
       // A `password` option would be overridden by the URL, even by a URL without a password.
       Object.assign(this, { password: () => passwordIn(passwordFile) });
     }
@@ -234,7 +236,7 @@ export const openDatabase = async (settings: DatabaseSettings): Promise<Database
   const embedded = url === 'embedded' ? await embeddedIn(folder, signal) : undefined;
   const config: pg.PoolConfig = {
     ...(embedded === undefined ? { connectionString: url } : embedded.pool),
-    ...(passwordFile === undefined ? {} : { Client: clientWith(passwordFile) }),
+    Client: clientWith(passwordFile),
     max: embedded === undefined ? settings.connectionsMax : 1,
     keepAlive: true,
     idleTimeoutMillis: 30_000,

@@ -2,7 +2,12 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Server } from 'node:https';
-import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
+import {
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+  type TlsOptions,
+} from 'node:tls';
 import { fileStamp, whenChanged } from '#native/file-stamp.ts';
 import { keyPairFault } from '#native/key-pair.ts';
 import type { TlsSettings } from '../config.ts';
@@ -51,6 +56,13 @@ export const secured = (files: TlsSettings): TlsOptions => ({
   ...(files.ca !== undefined && { requestCert: true, rejectUnauthorized: false }),
 });
 
+/** Lets `tls.ca` be an intermediate authority without its root. Node's servers drop the option `allowPartialTrustChain`. */
+const trustAuthorities = (server: Server, { ca }: TlsSettings): void => {
+  if (ca === undefined) return;
+  const { context } = Reflect.get(server, '_sharedCreds') as SecureContext;
+  context.setAllowPartialTrustChain();
+};
+
 const stampOf = ({ cert, key, ca = key }: TlsSettings): string =>
   [cert, key, ca].map(fileStamp).join();
 
@@ -67,6 +79,7 @@ export const renewCertificate = (
   const renew = (): void => {
     const certificate = readCertificate(settings);
     server.setSecureContext(certificate);
+    trustAuthorities(server, settings);
     unreportedEnd = endOf(certificate);
   };
   const stampNow = (): string => stampOf(settings);
@@ -78,6 +91,7 @@ export const renewCertificate = (
     unreportedEnd = undefined;
     say('clients refuse the certificate', fault);
   };
+  trustAuthorities(server, settings);
   reportExpiry();
   server.prependListener('connection', () => {
     renewIfChanged();

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { createTransport } from 'nodemailer';
+import { trustIn } from '#native/authorities.ts';
 import { plain } from '#proto/text.ts';
 import type { EmailSettings } from '../config.ts';
 import type { Notice } from '../notice.ts';
@@ -74,7 +75,7 @@ const serverOf = (settings: EmailSettings) => {
     ...{ ignoreTLS: security === 'none', disableFileAccess: true, disableUrlAccess: true },
     greetingTimeout: timeoutMs,
     ...(loginFile === undefined ? {} : { auth: loginIn(loginFile) }),
-    ...(caFile === undefined ? {} : { tls: { ca: readFileSync(caFile) } }),
+    ...(caFile === undefined ? {} : { tls: trustIn(readFileSync(caFile)) }),
   };
 };
 

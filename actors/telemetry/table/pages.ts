@@ -2,7 +2,7 @@
 
 import pg from 'pg';
 import { pause } from '#native/pause.ts';
-import { connectionTo, explainFault, type Remedies } from '#native/postgres.ts';
+import { connectionTo, explainFault, type Remedies, trustAuthorities } from '#native/postgres.ts';
 import type { PostgresConfig } from '../config.ts';
 import { type Columns, columnsOf } from '../flows/columns.ts';
 import type { Reporter } from '../step.ts';
@@ -79,6 +79,7 @@ const connect = async (
     query_timeout: STATEMENT_MS,
     application_name: 'cybermesh',
   });
+  trustAuthorities(client);
   client.on('error', () => lost(client));
   try {
     await client.connect();

@@ -5,6 +5,7 @@
 import net from 'node:net';
 import tls from 'node:tls';
 import type { Place, SocketRequest } from 'kafkajs/src/cluster/connectionPoolBuilder.js';
+import { trustIn } from '#native/authorities.ts';
 import { keyPairFault } from '#native/key-pair.ts';
 import { pause } from '#native/pause.ts';
 import type { KafkaSettings, Tls } from './settings.ts';
@@ -41,7 +42,7 @@ const connect = (given: Tls | undefined, { host, port, onConnect }: SocketReques
             host,
             port,
             ...(name === undefined ? {} : { servername: name }),
-            ...(ca === undefined ? {} : { ca }),
+            ...trustIn(ca),
             ...(cert === undefined ? {} : { cert }),
             ...(key === undefined ? {} : { key }),
           },

@@ -16,6 +16,7 @@ import type {
   RequestContext,
   ResponseContext,
 } from '@kubernetes/client-node';
+import { trustIn } from '#native/authorities.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backend.ts';
 import { type ApiFault, answerFault, connectionFault, credentialsFault } from './faults.ts';
@@ -75,12 +76,24 @@ const addTokenFiles = ({ loadYaml }: Client, config: KubeConfig, file: string): 
   });
 };
 
+/** The authority of a cluster may be an intermediate one, which kubectl accepts. The client passes on only the TLS options that it knows. */
+const trustAuthorities = (config: KubeConfig): void => {
+  const optionsOf = config.createDispatcherOptions.bind(config);
+  config.createDispatcherOptions = (cluster, given) => {
+    const made = optionsOf(cluster, given);
+    if (made.type === 'none') return made;
+    Object.assign(made.type === 'agent' ? made.connect : made.requestTls, trustIn(given.ca));
+    return made;
+  };
+};
+
 /** Loads the configured context, and reports what is wrong with it before the first call is made. */
 const loaded = (
   client: Client,
   { kubeconfig, context }: ConnectionOptions,
 ): Result<KubeConfig, Fault> => {
   const config = new client.KubeConfig();
+  trustAuthorities(config);
   if (kubeconfig === '') {
     if (!existsSync(ACCOUNT_TOKEN) || process.env.KUBERNETES_SERVICE_HOST === undefined) {
       return bad(

@@ -1,0 +1,146 @@
+/** Every client, and the API, with the files of a private authority that has a root and two intermediates. */
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import path from 'node:path';
+import { createServer } from 'node:tls';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { connect } from '#actors/enforcer/backends/kubernetes/connection.ts';
+import { openChannels } from '#actors/notify/channels/opening.ts';
+import { config } from '#actors/notify/config.ts';
+import { openDatabase } from '#actors/persistence/database.ts';
+import { explainFault } from '#native/postgres.ts';
+import { openRedis } from '#native/redis.ts';
+import { tlsOf } from '#runtime/bus/kafka/credentials.ts';
+import { openSockets } from '#runtime/bus/kafka/sockets.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { NEW_KEY } from '#test/kit/servers/certificates.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
+import { openHttp } from '../actors/api/http-host.ts';
+
+const host = '127.0.0.1';
+const folder = temporaryFolder();
+const at = (name: string): string => path.join(folder.path, name);
+const read = (name: string): string => readFileSync(at(name), 'utf8');
+const openssl = (...args: readonly string[]): Buffer =>
+  execFileSync('openssl', args, { cwd: folder.path, stdio: 'pipe' });
+const issue = (name: string, by?: string): Buffer =>
+  openssl(
+    ...['req', '-x509', ...NEW_KEY, '-subj', `/CN=${name}`, '-addext', `subjectAltName=IP:${host}`],
+    ...['-keyout', `${name}.key`, '-out', `${name}.crt`],
+    ...(by === undefined ? [] : ['-CA', `${by}.crt`, '-CAkey', `${by}.key`]),
+  );
+
+beforeAll(() => {
+  issue('root');
+  issue('issuing', 'root');
+  issue('sibling', 'root');
+  issue('leaf', 'issuing');
+  writeFileSync(at('chain.crt'), read('leaf.crt') + read('issuing.crt'));
+});
+afterAll(() => folder.remove());
+
+type Files = { readonly ca: string; readonly cert: string; readonly key: string };
+/** Resolves to the reason that the client gives for the end of its connection. */
+type Client = (port: number, files: Files) => Promise<string>;
+
+const query = ({ ca, cert, key }: Files): string =>
+  `sslrootcert=${ca}&sslcert=${cert}&sslkey=${key}`;
+
+const kubernetes = async (port: number, files: Files, more: object = {}): Promise<string> => {
+  const cluster = { server: `https://${host}:${port}`, 'certificate-authority': files.ca };
+  const user = { 'client-certificate': files.cert, 'client-key': files.key, ...more };
+  const contexts = [{ name: 'a', context: { cluster: 'a', user: 'a' } }];
+  const all = { clusters: [{ name: 'a', cluster }], users: [{ name: 'a', user }], contexts };
+  writeFileSync(at('kubeconfig'), JSON.stringify(all));
+  const made = await connect({
+    kubeconfig: at('kubeconfig'),
+    context: 'a',
+    timeoutMs: PATIENCE_MS,
+  });
+  if (!made.ok) throw new Error(made.error.reason);
+  onTestFinished(made.value.close);
+  return JSON.stringify(await made.value.call('list', ({ groups }) => groups.getAPIVersions()));
+};
+
+const postgres: Client = (port, files) => {
+  const url = `postgres://u@${host}:${port}/d?sslnegotiation=direct&${query(files)}`;
+  const limits = { connectionsMax: 1, statementTimeoutMs: PATIENCE_MS, retriesMax: 0 };
+  const onError = (fault: Error): never => expect.fail(fault.message);
+  return openDatabase({ url, folder: '', ...limits, onError }).then(String, (fault) =>
+    explainFault(fault, url),
+  );
+};
+
+const redis: Client = async (port, files) => {
+  const { promise, resolve } = Promise.withResolvers<string>();
+  const url = `rediss://${host}:${port}?${query(files)}`;
+  const link = await openRedis({ url }, PATIENCE_MS, { onUp: () => resolve(''), onDown: resolve });
+  return promise.finally(link.close);
+};
+
+const kafka: Client = (port, files) => {
+  const sockets = openSockets({ tls: tlsOf('bus', files), requestMs: PATIENCE_MS });
+  const socket = sockets.make({ host, port, onConnect: () => socket.resume().write('hello') });
+  return once(socket, 'close').then(String, String);
+};
+
+const email: Client = async (port, { ca }) => {
+  const addresses = { from: 'a@example.org', to: ['b@example.org'] };
+  const settings = config.parse({
+    email: { host, port, security: 'tls', caFile: ca, ...addresses },
+  });
+  const send = (await openChannels(settings, { node: 'n', now: () => 0 })).get('email')!;
+  const notice = { id: '1', matter: 'm', severity: 1, atMs: 0, text: 't', facts: {} };
+  const { signal } = new AbortController();
+  return (await send({ ...notice, kind: 'incident', change: 'new' }, signal)).detail;
+};
+
+/** The server hangs up at the first bytes that the client entrusts to it, which are returned as `heard`. */
+const attempt = async (client: Client, ca: string, key = 'leaf.key') => {
+  let heard = '';
+  const server = createServer({ cert: read('chain.crt'), key: read('leaf.key') }, (socket) => {
+    if (client === email) socket.write('220 ready\r\n');
+    socket.once('data', (bytes) => {
+      heard = String(bytes);
+      socket.destroy();
+    });
+  });
+  server.on('connection', (socket) => onTestFinished(() => void socket.destroy()));
+  await once(server.listen(0, host), 'listening');
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const said = await client(port, { ca: at(ca), cert: at('chain.crt'), key: at(key) });
+  return { heard, said };
+};
+
+test.each(Object.entries({ kubernetes, postgres, redis, kafka, email }))(
+  'the client of %s trusts a server by the root or by its intermediate, and not by another intermediate',
+  async (_, client) => {
+    const refused = { heard: '', said: expect.stringContaining('issuer certificate') };
+    expect(await attempt(client, 'sibling.crt')).toEqual(refused);
+    expect(await attempt(client, 'root.crt')).not.toMatchObject({ heard: '' });
+    expect(await attempt(client, 'issuing.crt')).not.toMatchObject({ heard: '' });
+  },
+);
+
+test('the API admits the clients of the intermediate in tls.ca alone, also after the file has changed', async () => {
+  const tls = { cert: at('chain.crt'), key: at('leaf.key'), ca: at('clients.crt') };
+  writeFileSync(tls.ca, read('issuing.crt'));
+  const accounts = { file: at('accounts.json'), certificates: { leaf: 'operator' } };
+  const api = await openHttp({ dataDir: folder.path, settings: { tls, accounts } });
+  onTestFinished(() => api.close());
+  const shown = { ca: read('root.crt'), cert: read('chain.crt'), key: read('leaf.key') };
+  const session = async (): Promise<string> => {
+    const asked = get(`https://${host}:${api.port}/api/v1/session`, { ...shown, agent: false });
+    const [answer] = await once(asked, 'response');
+    return JSON.parse((await answer.toArray()).join('')).by;
+  };
+  expect(await session()).toBe('certificate');
+  writeFileSync(tls.ca, read('sibling.crt'));
+  expect(await session()).toBe('loopback');
+  writeFileSync(tls.ca, read('sibling.crt') + read('issuing.crt'));
+  expect(await session()).toBe('certificate');
+});
