@@ -6,3 +6,9 @@ export const CERTIFICATE_REMEDIES: { readonly [code: string]: string } = {
   CERT_NOT_YET_VALID:
     'its certificate is not valid yet: correct the clock of this machine, or of the one that issued it',
 };
+
+/** Whether OpenSSL cannot load our own certificate or key. Its message, such as `bad decrypt`, names neither. */
+export const isOfOwnKey = (code: string): boolean =>
+  /^ERR_OSSL_(?:BAD_DECRYPT|UNSUPPORTED|PEM_\w+|X509_KEY_\w+)$/.test(code);
+
+export const KEY_PAIR_RULE = 'must be in PEM, belong together, and be without a passphrase';

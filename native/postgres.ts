@@ -8,7 +8,7 @@ import type pg from 'pg';
 import { cannotBeRead } from '#proto/secret-file.ts';
 import { textOf } from '#proto/text.ts';
 import { trustIn } from './authorities.ts';
-import { CERTIFICATE_REMEDIES } from './certificate-faults.ts';
+import { CERTIFICATE_REMEDIES, isOfOwnKey, KEY_PAIR_RULE } from './certificate-faults.ts';
 
 export type ServerPlace = {
   /** postgres://user@host:port/database?sslmode=verify-full&sslrootcert=/path */
@@ -141,6 +141,7 @@ const WORDS: readonly (readonly [RegExp, string])[] = [
 
 /** Some errors are recognised by their message, because their code is ambiguous. */
 const remedyOf = (code: string, said: string, own: Remedies): string | undefined => {
+  if (isOfOwnKey(code)) return `sslcert and sslkey ${KEY_PAIR_RULE}`;
   if (/valid client certificate/i.test(said)) {
     return 'it requires a client certificate: give sslcert and sslkey (PEM files) in the URL';
   }

@@ -144,3 +144,13 @@ test('the API admits the clients of the intermediate in tls.ca alone, also after
   writeFileSync(tls.ca, read('sibling.crt') + read('issuing.crt'));
   expect(await session()).toBe('certificate');
 });
+
+test.each(Object.entries({ kubernetes, postgres }))(
+  'the client of %s blames a key that it cannot use on its own files',
+  async (_, client) => {
+    openssl('pkey', '-in', 'leaf.key', '-aes128', '-passout', 'pass:secret', '-out', 'locked.key');
+    for (const key of ['locked.key', 'root.key', 'leaf.crt']) {
+      expect((await attempt(client, 'root.crt', key)).said).toContain('without a passphrase');
+    }
+  },
+);

@@ -1,6 +1,6 @@
 /** Explains a failed call of the Kubernetes API, and says whether it is worth another try. Pure. */
 import { z } from 'zod';
-import { CERTIFICATE_REMEDIES } from '#native/certificate-faults.ts';
+import { CERTIFICATE_REMEDIES, isOfOwnKey, KEY_PAIR_RULE } from '#native/certificate-faults.ts';
 import type { Fault, FaultCode } from '../backend.ts';
 
 export type ApiFault = Fault & {
@@ -152,6 +152,10 @@ export const connectionFault = (what: string, server: string, error: unknown): A
   const broken = { status: 0, isOwned: false, isBroken: true, retryMs: undefined };
   if (codes.includes('TimeoutError')) {
     return { ...advised('timed-out', `${server} did not answer in time to ${what}`), ...broken };
+  }
+  if (codes.some(isOfOwnKey)) {
+    const advice = `client-certificate and client-key in the kubeconfig ${KEY_PAIR_RULE}`;
+    return { ...advised('bad-kubeconfig', last, advice), ...broken };
   }
   const refused = codes.find((code) => certificateFaults.has(code));
   if (refused !== undefined) {
