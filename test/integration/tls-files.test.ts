@@ -154,3 +154,12 @@ test.each(Object.entries({ kubernetes, postgres }))(
     }
   },
 );
+
+test('a program for the token is found beside the kubeconfig, or else from the working directory', async () => {
+  const script = `#!/bin/sh\necho '{"status":{"token":"printed"}}'\n`;
+  writeFileSync(at('token.sh'), script, { mode: 0o700 });
+  for (const command of ['./token.sh', `test/../${path.relative('', at('token.sh'))}`]) {
+    const client: Client = (port, files) => kubernetes(port, files, { exec: { command } });
+    expect((await attempt(client, 'root.crt')).heard).toContain('Bearer printed');
+  }
+});

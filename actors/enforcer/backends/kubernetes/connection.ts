@@ -76,6 +76,15 @@ const addTokenFiles = ({ loadYaml }: Client, config: KubeConfig, file: string): 
   });
 };
 
+/** kubectl finds a program such as `./bin/token` from the folder of the kubeconfig. The client looks only in the working directory. */
+const placePrograms = ({ users }: KubeConfig, file: string): void => {
+  for (const { exec } of users) {
+    if (typeof exec?.command !== 'string' || !exec.command.includes('/')) continue;
+    const beside = path.resolve(path.dirname(file), exec.command);
+    if (existsSync(beside)) exec.command = beside;
+  }
+};
+
 /** The authority of a cluster may be an intermediate one, which kubectl accepts. The client passes on only the TLS options that it knows. */
 const trustAuthorities = (config: KubeConfig): void => {
   const optionsOf = config.createDispatcherOptions.bind(config);
@@ -106,6 +115,7 @@ const loaded = (
   try {
     config.loadFromFile(kubeconfig);
     addTokenFiles(client, config, kubeconfig);
+    placePrograms(config, kubeconfig);
   } catch (fault) {
     return bad(`${kubeconfig} cannot be read: ${(fault as Error).message.split('\n')[0]}`);
   }
