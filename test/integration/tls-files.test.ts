@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { createServer } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { certificateFault } from '#actors/api/http/tls.ts';
 import { connect } from '#actors/enforcer/backends/kubernetes/connection.ts';
 import { openChannels } from '#actors/notify/channels/opening.ts';
 import { config } from '#actors/notify/config.ts';
@@ -162,4 +163,15 @@ test('a program for the token is found beside the kubeconfig, or else from the w
     const client: Client = (port, files) => kubernetes(port, files, { exec: { command } });
     expect((await attempt(client, 'root.crt')).heard).toContain('Bearer printed');
   }
+});
+
+test('an authority of the API that is not in PEM is reported by check and in the log, and stops nothing', async () => {
+  openssl('x509', '-in', 'root.crt', '-outform', 'DER', '-out', 'root.cer');
+  const tls = { cert: at('chain.crt'), key: at('leaf.key'), ca: at('root.cer') };
+  const api = await openHttp({ dataDir: folder.path, settings: { tls } });
+  onTestFinished(() => api.close());
+  expect(JSON.stringify(api.log)).toContain('root.cer holds no certificate in PEM');
+  expect(certificateFault(tls)).toContain('root.cer holds no certificate in PEM');
+  writeFileSync(tls.ca, `\ufeff${read('root.crt').replaceAll('\n', '\r\n')}`);
+  expect(certificateFault(tls)).toBeUndefined();
 });

@@ -41,10 +41,21 @@ const expiryOf = (file: string, endsAt: Date): string | undefined =>
 const endOf = ({ cert }: SecureContextOptions): Date =>
   new X509Certificate(String(cert)).validToDate;
 
-/** Returns why the files cannot be served, or why clients would refuse them; otherwise undefined. */
+/** Node takes any bytes as `ca`, and then trusts nobody. That is no error, because the other ways to log in still work. */
+const authorityFault = (files: TlsSettings, { ca }: SecureContextOptions): string | undefined => {
+  try {
+    if (ca !== undefined) new X509Certificate(String(ca));
+    return undefined;
+  } catch {
+    return `${files.ca} holds no certificate in PEM: convert it with openssl x509`;
+  }
+};
+
+/** Returns why the files cannot be used, or why clients would refuse them; otherwise undefined. */
 export const certificateFault = (files: TlsSettings): string | undefined => {
   try {
-    return expiryOf(files.cert, endOf(readCertificate(files)));
+    const certificate = readCertificate(files);
+    return expiryOf(files.cert, endOf(certificate)) ?? authorityFault(files, certificate);
   } catch (fault) {
     return (fault as Error).message;
   }
@@ -75,12 +86,18 @@ export const renewCertificate = (
   settings: TlsSettings,
   say: (what: string, fault: string) => void,
 ): void => {
-  let unreportedEnd: Date | undefined = endOf(readCertificate(settings));
+  let unreportedEnd: Date | undefined;
+  const adopt = (certificate: SecureContextOptions): void => {
+    trustAuthorities(server, settings);
+    unreportedEnd = endOf(certificate);
+    const fault = authorityFault(settings, certificate);
+    if (fault !== undefined) say('no client certificate is accepted', fault);
+  };
+  adopt(readCertificate(settings));
   const renew = (): void => {
     const certificate = readCertificate(settings);
     server.setSecureContext(certificate);
-    trustAuthorities(server, settings);
-    unreportedEnd = endOf(certificate);
+    adopt(certificate);
   };
   const stampNow = (): string => stampOf(settings);
   const refuse = (fault: string): void => say('the new certificate is not used', fault);
@@ -91,7 +108,6 @@ export const renewCertificate = (
     unreportedEnd = undefined;
     say('clients refuse the certificate', fault);
   };
-  trustAuthorities(server, settings);
   reportExpiry();
   server.prependListener('connection', () => {
     renewIfChanged();
