@@ -28,7 +28,8 @@ export type Oidc = {
 /** The redirect URI. It uses the address that the browser called, also behind a trusted proxy. */
 const returnOf = ({ protocol, host }: FastifyRequest): string => {
   const url = `${protocol}://${host}${CALLBACK}`;
-  if (URL.canParse(url)) return url;
+  // The library redeems the code with the normal form, which has no default port, and the provider must get the same text both times.
+  if (URL.canParse(url)) return new URL(url).href;
   const detail = `${plain(url)} is no address to return to: check the headers Host, X-Forwarded-Host and X-Forwarded-Proto`;
   throw new ProblemError('bad-request', detail);
 };

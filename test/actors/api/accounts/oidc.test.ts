@@ -177,6 +177,21 @@ test('behind a proxy, the provider sends the browser back to the proxy', async (
   );
 });
 
+test.each(['mesh.example:443', 'Mesh.Example'])(
+  'the provider gets the same redirect URI twice if a proxy calls itself %s',
+  async (name) => {
+    claims = { groups: ['staff'] };
+    const headers = { 'x-forwarded-host': name, 'x-forwarded-proto': 'https' };
+    const begun = await host.send('/login/oidc', { headers });
+    const asked = new URL(begun.headers.get('location')!);
+    const uris = [asked.searchParams.get('redirect_uri')];
+    provider.service.once(Events.BeforeResponse, (_, { body }) => uris.push(body.redirect_uri));
+    const back = new URL((await fetch(asked, { redirect: 'manual' })).headers.get('location')!);
+    await host.send(`/login/oidc/callback${back.search}`, { headers, cookie: cookiesOf(begun) });
+    expect(uris).toEqual(Array(2).fill('https://mesh.example/api/v1/login/oidc/callback'));
+  },
+);
+
 test.each([
   ['/login/oidc', { 'x-forwarded-host': 'mesh.example:444:444' }],
   ['/login/oidc/callback', { 'x-forwarded-host': 'mesh.example:444:444' }],
