@@ -295,11 +295,11 @@ const advance = (state: State, id: number, fx: Fx, atMs: number): void => {
   const pending = state.pending.get(id)!;
   const { request, answers } = pending;
   const { config, crypto } = state;
-  const outcome = compose(request, answers, { config, crypto, atMs });
+  const ms = deadlineOf(request, config);
+  const outcome = compose(request, answers, { config, crypto, atMs, answerMs: ms });
   if (outcome.kind === 'want') {
     if (outcome.wants.length === 0) throw new Error(`${request.kind} waits for nothing`);
     pending.open = outcome.wants.length;
-    const ms = deadlineOf(request, config);
     for (const want of outcome.wants) askInTurn(state, { id, want, ms }, fx, atMs);
     return;
   }

@@ -117,6 +117,8 @@ export type Context = {
   readonly config: ApiConfig;
   readonly crypto: Crypto;
   readonly atMs: number;
+  /** How long each actor may take to answer for this request. */
+  readonly answerMs: number;
 };
 
 const WORDS: { readonly [F in AskFailure]: (answerMs: number) => string } = {
@@ -127,8 +129,8 @@ const WORDS: { readonly [F in AskFailure]: (answerMs: number) => string } = {
 };
 
 /** Why there is no answer of `who`, as a sentence. */
-export const silenceOf = (who: string, failure: AskFailure, { config }: Context): string =>
-  `${who} ${WORDS[failure](config.answerMs)}`;
+export const silenceOf = (who: string, failure: AskFailure, { answerMs }: Context): string =>
+  `${who} ${WORDS[failure](answerMs)}`;
 
 /** `who` could not answer: nothing is wrong with the request. */
 export const silent = (who: string, failure: AskFailure, c: Context): Outcome =>

@@ -247,3 +247,9 @@ test('the brake gets 503 while the actor api is suspended', async () => {
   const detail = expect.stringContaining('may still be carried out');
   expect(await pulled).toMatchObject({ status: 503, body: { detail } });
 });
+
+test('a change of the brake that gets no answer names the time that it has waited', () => {
+  const silent = hostOf({ 'enforcer.release': 'timeout' }, { answerMs: 100, requestMs: 7000 });
+  const { detail } = silent.problem({ kind: 'release', by: 'ada' });
+  expect(detail).toBe('the enforcer does not answer within 7000 ms');
+});
