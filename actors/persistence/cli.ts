@@ -93,7 +93,8 @@ const run = async (topology: TopologyView, force: boolean): Promise<Result<Rebui
   }
 };
 
-const show = (io: CliIo, rebuilt: Rebuilt): void => {
+const show = (io: CliIo, { warnings, ...rebuilt }: Rebuilt): void => {
+  for (const warning of warnings) io.err(`warning: ${warning}`);
   if (io.json) return io.out(JSON.stringify({ ok: true, ...rebuilt }));
   const rows = Object.entries(rebuilt.tables).map(([name, n]) => `  ${name.padEnd(16)} ${n}`);
   io.out(

@@ -1,6 +1,7 @@
 /** Rebuilds the SQL projection from the chain on disk. The node is stopped, and there is no other writer. */
 import { type ChainFile, openChainFile } from '#native/chain-file.ts';
 import { crypto } from '#native/crypto.ts';
+import { explainFault } from '#native/postgres.ts';
 import { hex } from '#proto/bytes.ts';
 import { configHash, type Genesis, genesisCommittee } from '#proto/genesis.ts';
 import { validatorKey } from '#proto/state.ts';
@@ -20,8 +21,10 @@ import {
 export type Rebuilt = {
   readonly height: number;
   readonly blocks: number;
-  /** Rows of each table afterwards. */
+  /** Rows of each table afterwards, except those that could not be counted. */
   readonly tables: { readonly [table: string]: number };
+  /** What has failed after the tables were complete. */
+  readonly warnings: readonly string[];
 };
 
 /**
@@ -34,13 +37,22 @@ const empty = async (database: Database, otherChain: boolean): Promise<void> => 
   await database.transaction((client) => client.query(`TRUNCATE ${tables.join(', ')}`));
 };
 
-const countRows = async (database: Database): Promise<Rebuilt['tables']> => {
+/** Counting a large table may exceed the timeout of a statement, which is no reason to rebuild it again. */
+const countRows = async (
+  database: Database,
+  url: string,
+): Promise<Pick<Rebuilt, 'tables' | 'warnings'>> => {
+  const warnings: string[] = [];
   const counts: [string, number][] = [];
   for (const table of [...PROJECTED_TABLES, 'acks'].toSorted()) {
-    const { rows } = await database.query(`SELECT count(*) AS n FROM ${table}`);
-    counts.push([table, Number(rows[0]?.n)]);
+    try {
+      const { rows } = await database.query(`SELECT count(*) AS n FROM ${table}`);
+      counts.push([table, Number(rows[0]?.n)]);
+    } catch (fault) {
+      warnings.push(`the rows of ${table} are not counted: ${explainFault(fault, url)}`);
+    }
   }
-  return Object.fromEntries(counts);
+  return { tables: Object.fromEntries(counts), warnings };
 };
 
 /** The data belongs to another chain. A database that is shared by mistake is emptied only with `--force`. */
@@ -106,12 +118,18 @@ const rebuildFrom = async (chain: ChainFile, settings: RebuildSettings): Promise
   try {
     const claimed = await claimLease(opened, settings.holder, settings.leaseMs);
     if (!claimed.held) throw new LeaseHeldError(claimed.by);
+    const warnings: string[] = [];
+    let rebuilt: Rebuilt;
     try {
-      return await rewrite(fenced(opened, claimed.lease, settings.leaseMs), chain, settings);
+      rebuilt = await rewrite(fenced(opened, claimed.lease, settings.leaseMs), chain, settings);
     } finally {
       // The lease expires by itself, so a failure here must not replace the result or the first error.
-      await releaseLease(opened, claimed.lease).catch(() => undefined);
+      await releaseLease(opened, claimed.lease).catch((fault: unknown) => {
+        const wait = `other nodes wait up to ${settings.leaseMs} ms`;
+        warnings.push(`the lease is not released, so ${wait}: ${explainFault(fault, url)}`);
+      });
     }
+    return { ...rebuilt, warnings: [...rebuilt.warnings, ...warnings] };
   } finally {
     await opened.close();
   }
@@ -120,7 +138,7 @@ const rebuildFrom = async (chain: ChainFile, settings: RebuildSettings): Promise
 const rewrite = async (
   database: Database,
   chain: ChainFile,
-  { genesis, force }: RebuildSettings,
+  { genesis, force, database: { url } }: RebuildSettings,
 ): Promise<Rebuilt> => {
   const other = await otherChainIn(database, genesis);
   if (other !== undefined && !force) {
@@ -132,5 +150,5 @@ const rewrite = async (
   const blocks = await fill(database, chain, genesis);
   const { rows } = await database.query('SELECT max(height) AS height FROM blocks');
   const height = Number(rows[0]?.height ?? 0);
-  return { height, blocks, tables: await countRows(database) };
+  return { height, blocks, ...(await countRows(database, url)) };
 };

@@ -79,7 +79,19 @@ test('a lease that cannot be released hides neither the error nor the result', a
   const chainFile = join(chainFolder, CHAIN_FILE);
   const settings = { database: server.settings, chainFile, genesis, force: false, ...LEASE };
   await expect(rebuild(settings)).rejects.toThrow(/holds the chain other/);
-  expect(await rebuild({ ...settings, force: true })).toMatchObject({ height: 4 });
+  const warnings = [expect.stringContaining('the lease is not released')];
+  expect(await rebuild({ ...settings, force: true })).toMatchObject({ height: 4, warnings });
+});
+
+test('a table that cannot be counted does not fail a rebuild that is complete', async () => {
+  await database.query('DROP TABLE acks');
+  await database.query(`CREATE FUNCTION slow() RETURNS SETOF INT LANGUAGE plpgsql
+    AS 'BEGIN RAISE query_canceled; END'`);
+  await database.query('CREATE VIEW acks AS SELECT * FROM slow()');
+  const settings = { chainFile: join(chainFolder, CHAIN_FILE), genesis, force: false, ...LEASE };
+  const warnings = [expect.stringMatching(/acks are not counted.*took too long/)];
+  const rebuilt = await rebuild({ ...settings, database: server.settings });
+  expect(rebuilt).toMatchObject({ height: 4, tables: { blocks: 4 }, warnings });
 });
 
 test('a chain of the same name with another genesis is another chain, whose acknowledgements go with it', async () => {
