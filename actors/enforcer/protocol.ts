@@ -17,7 +17,7 @@ export const enforcer = address('enforcer', {
    */
   list: question({ activeOnly: bool, limit: u32, ids: optional(list(str)) }, { policies: blob }),
   /**
-   * Returns JSON with the backend, policy counts by status, coverage, matched packets, brake or kill switch, fault and limitations.
+   * Returns JSON with the backend, policy counts by status, coverage, matched packets, brake or kill switch, fault, limitations and failsafe ports.
    */
   summary: question({}, { json: blob }),
   /**

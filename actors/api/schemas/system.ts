@@ -96,6 +96,10 @@ export const enforcement = z
       .nullable()
       .describe('Why the agent cannot change the firewall; null if it can'),
     limitations: z.array(z.string()).describe('What the agent cannot see or enforce on this host'),
+    failsafePorts: z
+      .array(z.strictObject({ protocol: z.enum(['tcp', 'udp']), from: count, to: count }))
+      .optional()
+      .describe('The port ranges of its host, or of its pods, that no policy closes'),
   })
   .meta({ id: 'Enforcement', description: 'The status of the agent of this node' });
 

@@ -1,5 +1,6 @@
 /** Answers questions of other actors about the agent's policies and state. */
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
+import { parseFailsafe } from '../guardrails/failsafe-ports.ts';
 import type { Fx, Self, State } from '../state.ts';
 import { inForce, isHeld, statusAt, viewOf } from './registry.ts';
 
@@ -45,6 +46,7 @@ export const summary = (
     brake: brake ?? null,
     fault: fault ?? null,
     limitations: host.limitations ?? [],
+    failsafePorts: config.failsafePorts.flatMap((text) => parseFailsafe(text) ?? []),
   };
   fx.reply(message.replyTo, { json: encoder.encode(JSON.stringify(json)) });
 };

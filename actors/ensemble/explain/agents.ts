@@ -1,6 +1,7 @@
 /** Describes what the agents did with a policy. */
 
 import { holderOf, missesRemoval } from '#proto/ack-codes.ts';
+import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { lookupTable } from '#proto/lookup-table.ts';
 import { figure, moment } from './figures.ts';
 import type { Known, KnownPolicy } from './known.ts';
@@ -71,8 +72,36 @@ const brakeOf = ({ enforcement }: Known): readonly string[] => {
   return [`The emergency brake is engaged${by}${until}: this node enforces nothing.`];
 };
 
-export const agentsOf = (known: Known): readonly string[] => {
+/** The target's address does not tell whether it is the agent's host, because it may be translated on the way. */
+const stayingOpen = (
+  { enforcement, policy }: Known,
+  payload: AnomalyPayload | undefined,
+): readonly string[] => {
+  if (payload === undefined || enforcement === undefined) return [];
+  const { backend, failsafePorts = [] } = enforcement;
+  if (backend === 'noop' || !policy?.enforcement?.appliedAtMs) return [];
+  const open = failsafePorts
+    .filter(({ protocol }) => payload.protocol === '' || payload.protocol === protocol)
+    .flatMap(({ protocol, from, to }) =>
+      payload.dst_ports
+        .filter((port) => from <= port && port <= to)
+        .map((port) => `${protocol}/${port}`),
+    );
+  if (open.length === 0) return [];
+  const where = backend === 'kubernetes' ? 'its pods' : 'its own host';
+  return [
+    `The agent keeps ${[...new Set(open)].join(', ')} open on ${where} (failsafePorts): the policy stops no attack there.`,
+  ];
+};
+
+export const agentsOf = (known: Known, payload: AnomalyPayload | undefined): readonly string[] => {
   const { policy } = known;
   if (policy === undefined) return brakeOf(known);
-  return [...brakeOf(known), ...ownAgent(policy), ...acknowledgements(policy), ...stoppedOf(known)];
+  return [
+    ...brakeOf(known),
+    ...ownAgent(policy),
+    ...stayingOpen(known, payload),
+    ...acknowledgements(policy),
+    ...stoppedOf(known),
+  ];
 };

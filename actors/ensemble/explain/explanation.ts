@@ -201,7 +201,7 @@ export const explain = (known: Known, site: Site | undefined): Explanation => {
     calibration: calibrationOf(anomaly),
     alternatives: alternatives.texts,
     committee: committeeOf(known, payload),
-    agents: agentsOf(known),
+    agents: agentsOf(known, payload),
     judgement: judgementOf(anomaly),
     actions: actionsOf(known, payload, site),
     missing: [...known.missing, ...missing, ...alternatives.missing, ...unheard],

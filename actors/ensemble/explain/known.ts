@@ -84,6 +84,7 @@ export const enforcementSchema = z.object({
   backend: z.string(),
   packets: z.record(z.string(), count),
   brake: z.object({ by: z.string().nullish(), untilMs: count.nullish() }).nullish(),
+  failsafePorts: z.array(z.object({ protocol: z.string(), from: count, to: count })).optional(),
 });
 
 export type KnownAnomaly = z.output<typeof anomalySchema>;

@@ -114,3 +114,25 @@ test('a policy that is held, has failed or was refused on arrival is not simply 
   ];
   expect(fine).not.toContain(false);
 });
+
+test.each([
+  ['tcp', 22, 'nftables', 'tcp/22 open on its own host'],
+  ['udp', 68, 'kubernetes', 'udp/68 open on its pods'],
+  ['udp', 22, 'nftables', undefined],
+  ['tcp', 80, 'nftables', undefined],
+  ['tcp', 22, 'noop', undefined],
+])(
+  'an attacked port is named if it is a failsafe port: %s/%i with %s',
+  async (protocol, port, backend, said) => {
+    const payload = { ...anomalyOf('port_scan').chain!.payload, protocol, dst_ports: [port] };
+    const failsafePorts = [
+      { protocol: 'tcp', from: 22, to: 22 },
+      { protocol: 'udp', from: 67, to: 68 },
+    ];
+    const text = await textOf(anomalyOf('port_scan', { payload }), {
+      [`/policies/${POLICY}`]: policyOf(),
+      '/dashboard/overview': { enforcement: { backend, packets: {}, failsafePorts } },
+    });
+    expect(/ keeps (.*) \(failsafePorts\)/.exec(text)?.[1]).toBe(said);
+  },
+);
