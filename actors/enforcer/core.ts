@@ -130,7 +130,7 @@ const opened = (
   judgeHeldForHost(state, fx, atMs);
   postAcks(state, message.acks, fx);
   fx.after(config.tickMs, { kind: 'tick' }, 'tick');
-  compareLater(state, fx, atMs);
+  compareLater(state, allDesired(state.registry, atMs), fx);
   fx.after(config.surveyMs, { kind: 'survey' }, 'survey');
   pollUpdates(state, fx);
   showLevels(state, fx, atMs);
@@ -180,8 +180,8 @@ const archiveEnded = ({ registry }: State, fx: Fx, atMs: number): void => {
 };
 
 /** A flooder looks silent while it is limited. If no reading showed that, it would count as a regular sender when its limit expires. */
-const compareLater = ({ config, registry }: State, fx: Fx, atMs: number): void => {
-  const hasLimit = allDesired(registry, atMs).some(({ rule }) => rule.action === 'rate_limit');
+const compareLater = ({ config }: State, wanted: readonly Entry[], fx: Fx): void => {
+  const hasLimit = wanted.some(({ rule }) => rule.action === 'rate_limit');
   const waitMs = hasLimit ? Math.min(config.reconcileMs, SILENT_MS) : config.reconcileMs;
   fx.after(waitMs, { kind: 'reconcile' }, 'reconcile');
 };
@@ -191,8 +191,9 @@ const compare = (state: State, fx: Fx, atMs: number): void => {
   expire(state, expired(state.registry, atMs), fx, atMs);
   state.readBackMs = undefined;
   state.comparedAtMs = atMs;
-  fx.io('reconcile', allDesired(state.registry, atMs));
-  compareLater(state, fx, atMs);
+  const wanted = allDesired(state.registry, atMs);
+  fx.io('reconcile', wanted);
+  compareLater(state, wanted, fx);
 };
 
 const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
