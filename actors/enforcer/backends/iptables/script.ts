@@ -1,6 +1,6 @@
 /** Writes the scripts for `iptables-restore --noflush`. Pure. */
 import { type FailsafePorts, portList } from '../../guardrails/failsafe-ports.ts';
-import { type Family, rateOf } from '../firewall-rules.ts';
+import { type Family, rateOf, UDP } from '../firewall-rules.ts';
 import { ADDRESSES_MAX } from '../policy-effects.ts';
 import type { ProxyOptions } from '../proxy-options.ts';
 import { exemptSetOf, type SetSpec } from '../set-elements.ts';
@@ -30,7 +30,6 @@ const STAGES = ['DRY', ...STOPPING] as const;
 const REFLECTOR_PORTS = '17,19,53,69,111,123,137,161,389,520,1900,3283,3702,5353,11211';
 type Stage = (typeof STAGES)[number];
 const MS_PER_S = 1000;
-const UDP = 17;
 /**
  * The capacity of one hashlimit table. hashlimit removes expired addresses only once a second, so its table must be larger than the
  * set of its limit.

@@ -10,7 +10,7 @@
  * filters of others have let it pass. It takes the ACK before them, because many drop a new connection that begins without a SYN.
  */
 import { type FailsafePorts, portList } from '../../guardrails/failsafe-ports.ts';
-import type { Family } from '../firewall-rules.ts';
+import { type Family, TCP } from '../firewall-rules.ts';
 import { ADDRESSES_MAX } from '../policy-effects.ts';
 import { ACK_MEMORY_S, type ProxyOptions, SEGMENT_BYTES } from '../proxy-options.ts';
 import { exemptSetOf, type SetSpec } from '../set-elements.ts';
@@ -20,7 +20,6 @@ import { addressField, addressType, FAMILIES, matchOf, OURS } from './table.ts';
 export const PROXY_CHAIN = 'proxy';
 /** The late chain runs after foreign filter chains, including the table `security`, which has priority 150 in iptables-nft. */
 const LATE_PRIORITY = 200;
-const TCP = 6;
 const IS_SYN = 'tcp flags & (fin | syn | rst | ack) == syn';
 const IS_ACK = 'tcp flags & (syn | rst | ack) == ack';
 /** The status of a connection whose sequence numbers conntrack adjusts, as it does for the proxy. nft 1.0.6 has no name for it. */
