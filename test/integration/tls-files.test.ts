@@ -127,7 +127,7 @@ test.each(Object.entries({ kubernetes, postgres, redis, kafka, email }))(
   },
 );
 
-test('the API admits the clients of the intermediate in tls.ca alone, also after the file has changed', async () => {
+test('an intermediate alone in tls.ca is reported, and the remedy admits its clients and no others', async () => {
   const tls = { cert: at('chain.crt'), key: at('leaf.key'), ca: at('clients.crt') };
   writeFileSync(tls.ca, read('issuing.crt'));
   const accounts = { file: at('accounts.json'), certificates: { leaf: 'operator' } };
@@ -139,10 +139,13 @@ test('the API admits the clients of the intermediate in tls.ca alone, also after
     const [answer] = await once(asked, 'response');
     return JSON.parse((await answer.toArray()).join('')).by;
   };
-  expect(await session()).toBe('certificate');
-  writeFileSync(tls.ca, read('sibling.crt'));
+  const trust = (name: string) => openssl('x509', '-in', name, '-addtrust', 'clientAuth');
   expect(await session()).toBe('loopback');
-  writeFileSync(tls.ca, read('sibling.crt') + read('issuing.crt'));
+  expect(certificateFault(tls)).toContain('openssl x509 -addtrust clientAuth');
+  writeFileSync(tls.ca, trust('sibling.crt'));
+  expect(await session()).toBe('loopback');
+  writeFileSync(tls.ca, read('sibling.crt') + trust('issuing.crt'));
+  expect(certificateFault(tls)).toBeUndefined();
   expect(await session()).toBe('certificate');
 });
 
@@ -172,6 +175,8 @@ test('an authority of the API that is not in PEM is reported by check and in the
   onTestFinished(() => api.close());
   expect(JSON.stringify(api.log)).toContain('root.cer holds no certificate in PEM');
   expect(certificateFault(tls)).toContain('root.cer holds no certificate in PEM');
+  writeFileSync(tls.ca, read('root.crt').replace('\nMI', '\n'));
+  expect(certificateFault(tls)).toContain('root.cer holds a damaged certificate');
   writeFileSync(tls.ca, `\ufeff${read('root.crt').replaceAll('\n', '\r\n')}`);
   expect(certificateFault(tls)).toBeUndefined();
 });

@@ -2,12 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Server } from 'node:https';
-import {
-  createSecureContext,
-  type SecureContext,
-  type SecureContextOptions,
-  type TlsOptions,
-} from 'node:tls';
+import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
 import { fileStamp, whenChanged } from '#native/file-stamp.ts';
 import { keyPairFault } from '#native/key-pair.ts';
 import type { TlsSettings } from '../config.ts';
@@ -41,13 +36,26 @@ const expiryOf = (file: string, endsAt: Date): string | undefined =>
 const endOf = ({ cert }: SecureContextOptions): Date =>
   new X509Certificate(String(cert)).validToDate;
 
-/** Node takes any bytes as `ca`, and then trusts nobody. That is no error, because the other ways to log in still work. */
+const PEM_CERTIFICATES = /-----BEGIN (?:\w+ )?CERTIFICATE-----[^-]+-----END [\w ]+-----/g;
+
+/** A server accepts only chains that end in a root, or in a certificate that is marked as trusted. */
+const isAnchor = (pem: string): boolean => {
+  const { subject, issuer } = new X509Certificate(pem);
+  return subject === issuer || pem.startsWith('-----BEGIN TRUSTED');
+};
+
+/** Node takes any bytes as `ca`, and then trusts nobody. That is only a warning, because the other ways to log in still work. */
 const authorityFault = (files: TlsSettings, { ca }: SecureContextOptions): string | undefined => {
-  try {
-    if (ca !== undefined) new X509Certificate(String(ca));
-    return undefined;
-  } catch {
+  if (ca === undefined) return undefined;
+  const found = String(ca).match(PEM_CERTIFICATES);
+  if (found === null)
     return `${files.ca} holds no certificate in PEM: convert it with openssl x509`;
+  try {
+    return found.some(isAnchor)
+      ? undefined
+      : `${files.ca} holds no root: add it, or mark the intermediate authority with openssl x509 -addtrust clientAuth`;
+  } catch (fault) {
+    return `${files.ca} holds a damaged certificate: ${(fault as Error).message}`;
   }
 };
 
@@ -67,13 +75,6 @@ export const secured = (files: TlsSettings): TlsOptions => ({
   ...(files.ca !== undefined && { requestCert: true, rejectUnauthorized: false }),
 });
 
-/** Lets `tls.ca` be an intermediate authority without its root. Node's servers drop the option `allowPartialTrustChain`. */
-const trustAuthorities = (server: Server, { ca }: TlsSettings): void => {
-  if (ca === undefined) return;
-  const { context } = Reflect.get(server, '_sharedCreds') as SecureContext;
-  context.setAllowPartialTrustChain();
-};
-
 const stampOf = ({ cert, key, ca = key }: TlsSettings): string =>
   [cert, key, ca].map(fileStamp).join();
 
@@ -88,7 +89,6 @@ export const renewCertificate = (
 ): void => {
   let unreportedEnd: Date | undefined;
   const adopt = (certificate: SecureContextOptions): void => {
-    trustAuthorities(server, settings);
     unreportedEnd = endOf(certificate);
     const fault = authorityFault(settings, certificate);
     if (fault !== undefined) say('no client certificate is accepted', fault);
