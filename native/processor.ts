@@ -3,12 +3,16 @@ const REFUSED: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM']);
 
 const NS_PER_MS = 1e6;
 
-/** Returns the kernel's id of the calling thread, or 0 on systems other than Linux. */
+/** Returns the kernel's id of the calling thread, or 0 if there is no /proc to tell it. */
 export const kernelThread = (): number => {
   if (process.platform !== 'linux') return 0;
   // node:fs is loaded lazily, because that takes a millisecond. Every thread loads this file, but few get here.
   const { readlinkSync } = process.getBuiltinModule('node:fs');
-  return Number(readlinkSync('/proc/thread-self').split('/').at(-1));
+  try {
+    return Number(readlinkSync('/proc/thread-self').split('/').at(-1));
+  } catch {
+    return 0; // A chroot or a sandbox hides /proc. The id only serves to read statistics there.
+  }
 };
 
 /**
@@ -28,15 +32,15 @@ export const waitedMs = (thread: number): number => {
 
 /**
  * Sets the nice value (-20..19) of the calling thread and of the programs that it starts. A positive value lowers the priority
- * permanently, and a negative one raises it. Returns false and changes nothing if raising is not permitted (it needs root or
- * CAP_SYS_NICE), and on systems other than Linux, where the value would apply to the whole process.
+ * permanently, and a negative one raises it. Returns false and changes nothing if raising is not permitted (it needs root,
+ * CAP_SYS_NICE or RLIMIT_NICE), and on systems other than Linux, where the value would apply to the whole process.
  */
 export const setNice = (nice: number): boolean => {
-  const thread = kernelThread();
-  if (thread === 0) return false;
+  if (process.platform !== 'linux') return false;
   const { setPriority } = process.getBuiltinModule('node:os');
   try {
-    setPriority(thread, nice);
+    // On Linux, 0 is the calling thread. Its id in /proc may be that of another pid namespace.
+    setPriority(0, nice);
     return true;
   } catch (cause) {
     const { info } = cause as { readonly info?: { readonly code?: string } };

@@ -2,6 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { expect, test } from 'vitest';
 import { kernelThread, waitedMs } from '#native/processor.ts';
+import { isRoot } from '#test/kit/test-run/skips.ts';
 
 const LOOP = 'for (;;);';
 
@@ -38,4 +39,16 @@ console.log(String(setNice(5)));`;
   expect(String(execFileSync(process.execPath, ['--input-type=module', '-e', script]))).toBe(
     'false\n',
   );
+});
+
+test.skipIf(!isRoot).each([
+  ['without /proc', ['--mount', 'sh', '-c', 'mount -t tmpfs none /proc && exec "$@"', 'sh']],
+  ['with the /proc of another pid namespace', ['--pid', '--fork']],
+])('a thread starts and gets its priority %s (needs root)', (_, sandbox) => {
+  const script = `import { getPriority } from 'node:os';
+import { kernelThread, setNice } from '#native/processor.ts';
+kernelThread();
+console.log(String([setNice(19), getPriority()]));`;
+  const words = [...sandbox, process.execPath, '--input-type=module', '-e', script];
+  expect(String(execFileSync('unshare', words))).toBe('true,19\n');
 });
