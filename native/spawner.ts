@@ -15,7 +15,7 @@ const ANSWER_MARGIN_MS = 5000;
 const OPEN_MAX = 64;
 
 export type Run = {
-  /** The program and its arguments. The program is looked up on the current PATH. */
+  /** The program and its arguments. The program is looked up on the current PATH; see `searchPath`. */
   readonly words: readonly string[];
   /** The program's standard input. */
   readonly input: string;
@@ -56,6 +56,18 @@ let hand: Hand | undefined;
 let orders = 0;
 /** Becomes false when the helper dies or hangs during a request, because the library may have caused that. */
 let mayCall = true;
+
+/**
+ * The PATH, and after it the `sbin` beside each of the system's `bin` folders on it. The firewall's programs are there, and cron and
+ * Debian's `su` leave those folders out even for root.
+ */
+const searchPath = (): string => {
+  const given = (process.env.PATH ?? '/usr/bin:/bin').split(':');
+  const beside = ['/usr/local', '/usr', '']
+    .filter((prefix) => given.includes(`${prefix}/bin`))
+    .map((prefix) => `${prefix}/sbin`);
+  return [...new Set([...given, ...beside])].join(':');
+};
 
 /** The helper keeps this process alive only while a request is pending. */
 const hold = ({ child, open }: Hand): void => {
@@ -140,7 +152,7 @@ export const runInTurn = (runs: readonly Run[]): Promise<readonly Ran[]> =>
     );
     now.open.set(id, { resolve, timer });
     hold(now);
-    const order: RunOrder = { id, runs, path: process.env.PATH ?? '', mayCall };
+    const order: RunOrder = { id, runs, path: searchPath(), mayCall };
     // A helper that found no free file descriptor has no channel. Its `error` event fails the request.
     now.child.send?.(order, (fault) => {
       if (fault !== null) lose(now, `the process that starts programs is gone: ${fault.message}`);

@@ -42,6 +42,18 @@ test('a program that is not there is missing, by the PATH of the moment', async 
   expect(await run(['true'])).toMatchObject({ how: 'ended', code: 0 });
 });
 
+test.each([
+  ['/opt/bin:/usr/bin:/bin', '/opt/bin:/usr/bin:/bin:/usr/sbin:/sbin'],
+  ['/usr/sbin:/usr/bin', '/usr/sbin:/usr/bin'],
+  ['/opt/bin', '/opt/bin'],
+  [undefined, '/usr/bin:/bin:/usr/sbin:/sbin'],
+])('with the PATH %s, programs are looked up in %s', async (given, searched) => {
+  vi.stubEnv('PATH', given);
+  const ran = run(['/bin/sh', '-c', 'echo "$PATH"']);
+  vi.unstubAllEnvs();
+  expect(await ran).toMatchObject({ out: `${searched}\n` });
+});
+
 test('a program that takes too long or prints too much is ended', async () => {
   expect(await run(['sleep', '100'], { timeoutMs: 50 })).toMatchObject({ how: 'late' });
   const ran = await run(['yes'], { outputBytesMax: 10_000 });
