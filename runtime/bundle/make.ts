@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { isRunning } from '#native/processes.ts';
 import { takeLock } from '../cli/lock.ts';
 import { build } from './build.ts';
+import { handOverCache } from './cache-owner.ts';
 import { bundleFolder, isWhole, MODULES, USED_BY } from './folder.js';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -38,6 +39,8 @@ const make = async (folder: string): Promise<void> => {
   const lock = takeLock(making, Date.now());
   if (!lock.ok) return console.error(lock.error);
   try {
+    // Taking the lock has made private folders, and Ctrl-C may end the build.
+    handOverCache(ROOT);
     if (isWhole(folder)) return;
     const unfinished = path.join(bundles, UNFINISHED);
     rmSync(unfinished, { recursive: true, force: true });
@@ -52,6 +55,7 @@ const make = async (folder: string): Promise<void> => {
     removeUnused(bundles);
   } finally {
     lock.value.release();
+    handOverCache(ROOT);
   }
 };
 

@@ -20,6 +20,7 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { rolldown } from 'rolldown';
 import { syncTree } from '#native/disk.ts';
+import { handOverCache } from './cache-owner.ts';
 import { noticesOf } from './notices.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -99,6 +100,7 @@ if (import.meta.main) {
     if (!existsSync(folder)) renameSync(unfinished, folder);
   } finally {
     rmSync(unfinished, { recursive: true, force: true });
+    handOverCache(ROOT);
   }
   removeOld(path.dirname(folder));
 }

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
+  chownSync,
   cpSync,
   existsSync,
   readdirSync,
@@ -17,6 +18,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { bundleFolder } from '#runtime/bundle/folder.js';
 import { until } from '#test/kit/actors/system.ts';
 import { launch, NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
+import { isRoot } from '#test/kit/test-run/skips.ts';
 
 const made = temporaryFolder('cybermesh-bundle-');
 const root = `${path.join(made.path, 'checkout')}/`;
@@ -98,3 +100,24 @@ test('one with an empty or a missing file, as after a power cut or a cleanup, is
   rmSync(main);
   expect(await isFromBundle()).toBe(false);
 });
+
+test.skipIf(!isRoot)(
+  "what root builds in a user's checkout belongs to that user (needs root)",
+  async () => {
+    const cache = path.dirname(bundles);
+    const keptByRoot = (): string[] =>
+      ['.', ...readdirSync(cache, { recursive: true, encoding: 'utf8' })].filter(
+        (name) => statSync(path.join(cache, name)).uid === 0,
+      );
+    rmSync(cache, { recursive: true, force: true });
+    chownSync(path.dirname(cache), 61_001, 61_001);
+    await launch(NODE, [`${root}runtime/index.js`, 'start', 'nothing.yaml'], { env }).done;
+    expect(existsSync(bundleFolder(root))).toBe(true);
+    expect(keptByRoot()).toEqual([]);
+    // The copy lacks the page's sources, so this build fails after it has made its folders.
+    const page = path.join(cache, 'cybermesh-page', 'page');
+    await launch(NODE, [`${root}runtime/bundle/page-making.ts`, page], { env }).done;
+    expect(existsSync(path.dirname(page))).toBe(true);
+    expect(keptByRoot()).toEqual([]);
+  },
+);

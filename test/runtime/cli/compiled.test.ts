@@ -65,6 +65,14 @@ test.skipIf(!isRoot)('a folder of another user is not used (needs root)', () => 
   expect(ownFolder(folder)).toBeUndefined();
 });
 
+test.skipIf(!isRoot)('root makes none in the home of another user (needs root)', () => {
+  const home = path.join(made.path, 'home');
+  mkdirSync(home);
+  chownSync(home, 61_001, 61_001);
+  expect(ownFolder(path.join(home, '.cache', 'cybermesh'))).toBeUndefined();
+  expect(filesOf(home)).toEqual([]);
+});
+
 test('where there can be no such folder, commands run all the same', async () => {
   const file = path.join(made.path, 'file');
   writeFileSync(file, '');
