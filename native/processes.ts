@@ -43,12 +43,18 @@ export const isRunning = (pid: number): boolean => {
 /** Whether a thread is blocked, and so neither runs nor waits for a processor. /proc takes its id like a pid. */
 export const isSleeping = (thread: number): boolean => fieldsOf(thread)[FIELD.state] === 'S';
 
-/** How many files this process may have open; undefined if the kernel does not tell. */
-export const openFilesMax = (): number | undefined => {
+const softLimit = (name: string): number | undefined => {
   try {
-    const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
+    const limits = readFileSync('/proc/self/limits', 'utf8');
+    const limit = new RegExp(`^Max ${name} +(\\d+)`, 'm').exec(limits)?.[1];
     return limit === undefined ? undefined : Number(limit);
   } catch {
     return undefined;
   }
 };
+
+/** How many files this process may have open; undefined if the kernel does not tell. */
+export const openFilesMax = (): number | undefined => softLimit('open files');
+
+/** How much address space this process may reserve; undefined if there is no limit, or the kernel does not tell. */
+export const addressBytesMax = (): number | undefined => softLimit('address space');

@@ -1,6 +1,6 @@
 /** Starts a checked topology: locks its data folder, lets its actors prepare, and starts the system. */
 import type { Observable } from 'rxjs';
-import { openFilesMax } from '#native/processes.ts';
+import { addressBytesMax, openFilesMax } from '#native/processes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { type RuntimeEvent, whyEscalated } from '#runtime/events.ts';
 import { shownError } from '#runtime/flight/report.ts';
@@ -74,6 +74,16 @@ export const openFilesWarning = (): string | undefined => {
   const limit = openFilesMax();
   if (limit === undefined || limit >= OPEN_FILES_MIN) return undefined;
   return `this process may open only ${limit} files, and a node can need several hundred: ${MORE_FILES}`;
+};
+
+/** V8 reserves far more than it uses, for each thread and for WebAssembly: about 33 GiB with the default topology. */
+const ADDRESS_SPACE_MIN_GIB = 48;
+
+/** Warns ahead of a failure, because V8 aborts the process as "out of memory", however much memory is free. */
+export const addressSpaceWarning = (): string | undefined => {
+  const limitGib = Math.round((addressBytesMax() ?? Number.POSITIVE_INFINITY) / 2 ** 30);
+  if (limitGib >= ADDRESS_SPACE_MIN_GIB) return undefined;
+  return `this process may reserve only ${limitGib} GiB of address space, and a node can need dozens, although it uses little of that: lift the limit with ulimit -v unlimited, or with LimitAS= in a systemd unit`;
 };
 
 const MORE_THREADS = "raise ulimit -u, systemd's TasksMax or the container's limit of pids";

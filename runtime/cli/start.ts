@@ -15,6 +15,7 @@ import type { Topology } from '#runtime/topology/topology.ts';
 import { readArguments, readDuration } from './arguments.ts';
 import { type CliIo, type Command, EXIT, failure, refuse } from './command.ts';
 import {
+  addressSpaceWarning,
   checkMachine,
   type Launched,
   openFilesWarning,
@@ -263,8 +264,9 @@ ${TOPOLOGY_USAGE}`,
     if (!wanted.ok) return wanted.error;
     const { topology } = wanted.value;
     const { dataDir } = topology.view.node;
-    const warning = openFilesWarning();
-    if (warning !== undefined) io.err(`warning: ${warning}`);
+    for (const warning of [openFilesWarning(), addressSpaceWarning()]) {
+      if (warning !== undefined) io.err(`warning: ${warning}`);
+    }
     const other = await connectNode(dataDir);
     if (other.ok) other.value.close();
     const lock = takeLock(dataDir, Date.now(), other.ok);

@@ -350,3 +350,11 @@ test('a start with a low limit of open files warns of it', () => {
   const { stderr } = spawnSync('sh', ['-c', ...words, ...args], { cwd: ROOT, encoding: 'utf8' });
   expect(stderr).toMatch(/may open only 150 files.*ulimit -n/);
 });
+
+test('a start with a low limit of address space warns of it', () => {
+  const { args, dataDir } = start('tick.yaml');
+  writeFileSync(dataDir, '');
+  const words = [`ulimit -v ${30 << 20} && exec "$@"`, 'sh', process.execPath, 'runtime/index.js'];
+  const { stderr } = spawnSync('sh', ['-c', ...words, ...args], { cwd: ROOT, encoding: 'utf8' });
+  expect(stderr).toMatch(/may reserve only 30 GiB.*ulimit -v/);
+});
