@@ -346,6 +346,8 @@ test.each(units)(
     const { dataDir } = topology.value.view.node;
     const [folder] = path.relative('/var/lib', dataDir).split('/');
     expect(text).toContain(`StateDirectory=${folder}\n`);
+    const nices = readFileSync(path.join(ROOT, 'config', file), 'utf8').match(/(?<=nice: )-\d+/g);
+    if (nices !== null) expect(text).toContain(`\nLimitNICE=${Math.min(...nices.map(Number))}\n`);
     for (const line of [
       'RestartPreventExitStatus=78',
       'DynamicUser=yes',

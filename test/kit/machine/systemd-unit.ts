@@ -32,7 +32,7 @@ export const NOT_APPLIED: ReadonlySet<string> = new Set([
   ...['ProtectHome', 'PrivateTmp', 'PrivateDevices', 'ProtectClock', 'ProtectHostname'],
   ...['ProtectKernelLogs', 'ProtectKernelModules', 'ProtectKernelTunables', 'ProtectControlGroups'],
   ...['RestrictNamespaces', 'RestrictRealtime', 'RestrictSUIDSGID', 'LockPersonality', 'RemoveIPC'],
-  ...['SystemCallArchitectures', 'MemoryMax', 'TasksMax', 'LimitNOFILE'],
+  ...['SystemCallArchitectures', 'MemoryMax', 'TasksMax', 'LimitNOFILE', 'LimitNICE'],
 ]);
 
 export type Directive = readonly [name: string, value: string];
