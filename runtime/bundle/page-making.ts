@@ -20,6 +20,7 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { rolldown } from 'rolldown';
 import { syncTree } from '#native/disk.ts';
+import { codeOf } from '#native/disk-refusal.ts';
 import { handOverCache } from './cache-owner.ts';
 import { noticesOf } from './notices.ts';
 
@@ -93,6 +94,16 @@ if (import.meta.main) {
   const [folder] = process.argv.slice(2);
   if (folder === undefined) throw new Error('usage: page-making.ts <folder>');
   const unfinished = `${folder}.${process.pid}`;
+  try {
+    mkdirSync(unfinished, { recursive: true });
+  } catch (fault) {
+    // The `recursive` option reports a read-only disk as ENOENT.
+    const code = codeOf(fault as Error).replace('ENOENT', 'EROFS');
+    // The browser shows this text in place of the dashboard.
+    const why = `${path.dirname(folder)} cannot be written to (${code})`;
+    console.error(`${why}: let the node's user write there, or install the packed package`);
+    process.exit(1);
+  }
   try {
     await makePage(unfinished);
     await syncTree(unfinished);
