@@ -91,6 +91,10 @@ export const correctStrays = (
   return count;
 };
 
+/** The warning of a source that has no end at which to count its strays. */
+export const STRAY_ROW =
+  'a flow has a timestamp more than a year from those around it, and counts at the time of its neighbour';
+
 /** Describes the strays for the log. */
 export const straysIn = (strays: number, read: number, what: 'packets' | 'rows'): string =>
   `${strays} of ${read} ${what} have a timestamp far from those around them, and count at the time of their neighbours`;

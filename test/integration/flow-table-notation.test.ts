@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { PostgresConfig } from '#actors/telemetry/config.ts';
 import { openPages } from '#actors/telemetry/table/pages.ts';
-import { F, FEATURE_COUNT } from '#proto/flow-batch.ts';
+import { F, FEATURE_COUNT, FLOW, recordsOf } from '#proto/flow-batch.ts';
 import {
   hasPostgres,
   NEEDS_POSTGRES,
@@ -157,6 +157,23 @@ describe.skipIf(!hasPostgres)(`an unusual table of flows ${NEEDS_POSTGRES}`, () 
     expect(await outcomeOf('broken')).toEqual([0, expect.stringContaining('1002 of 1002 rows')]);
     await server.execute('TRUNCATE broken');
     expect(await outcomeOf('broken')).toEqual([0, undefined]);
+  });
+
+  test('a single row from another year gets the time of its neighbour', async () => {
+    await fillFlowTable(server, 'stray', 5);
+    await server.execute("UPDATE stray SET timestamp = timestamp + '9 years' WHERE id = 3");
+    const source = { kind: 'postgres', url: server.url, table: 'stray', pollMs: 0 };
+    const reader = await telemetryReader(logFolder(), source);
+    onTestFinished(() => reader.adapter.close?.());
+    const times: number[] = [];
+    await reader.read(({ batch }) => {
+      if (batch.shape !== 'rows') throw new Error('packets');
+      const view = recordsOf(batch.columns);
+      for (let row = 0; row < batch.count; row++) times.push(FLOW.get.firstUs(view, row));
+      return 'on';
+    });
+    expect(times.map((us) => us - times[0]!)).toEqual([0, 1_000, 1_000, 3_000, 4_000]);
+    expect(reader.log.filter((line) => line.includes('more than a year'))).toHaveLength(1);
   });
 
   test('one damaged number among a few rows costs only its row', async () => {

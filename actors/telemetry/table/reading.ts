@@ -4,16 +4,17 @@
  * byte. A growing table is one stream, so that the engines keep their state.
  */
 import { pause } from '#native/pause.ts';
-import { bytesOf } from '#proto/flow-batch.ts';
+import { bytesOf, recordsOf } from '#proto/flow-batch.ts';
 import { ok } from '#proto/result.ts';
 import { type Account, countReason, mostOf, onceAnHour, type Reasons } from '../account.ts';
 import type { PostgresConfig } from '../config.ts';
 import { type Flaws, flawsOf } from '../flows/flaws.ts';
-import { type LabelTable, type RowWriter, rowWriter } from '../flows/rows.ts';
+import { type LabelTable, type RowBatch, type RowWriter, rowWriter } from '../flows/rows.ts';
 import { type Notation, type Survey, surveyOf, UNIT_ROWS } from '../flows/survey.ts';
 import type { TableMark } from '../position.ts';
 import { isStream } from '../recording.ts';
 import { isSampled, type Reading, type Reporter, type Step } from '../step.ts';
+import { correctStrays, newTimeline, ROW_TIMES, STRAY_ROW, type Timeline } from '../stray-times.ts';
 import { openPages, type Page, type Pages } from './pages.ts';
 
 /** The unbroken run of malformed rows with which a table begins. It may span segments. */
@@ -27,6 +28,7 @@ type Segment = {
   readonly report: Reporter;
   readonly closed: AbortController;
   readonly flaws: Flaws;
+  readonly timeline: Timeline;
   /** Whether a reason for leaving a row out is to be logged, however many rows were left out before. */
   readonly isNews: (why: string) => boolean;
   mark: TableMark;
@@ -100,13 +102,19 @@ const accountOf = ({ rows, reasons }: BadStart): Account => ({
   why: mostOf(reasons, rows),
 });
 
-const stepOf = (
-  { writer, mark, badStart, flaws }: Segment,
-  page: Page,
-  fileEnd: boolean,
-  end: boolean,
-): Step => {
+const takeCorrected = ({ writer, timeline, isNews, report, source }: Segment): RowBatch => {
   const rows = writer.take();
+  const { strays } = timeline;
+  correctStrays(timeline, recordsOf(rows.columns), rows.count, false);
+  if (timeline.strays > strays && isNews(STRAY_ROW)) {
+    report.log('warn', STRAY_ROW, { table: source.table });
+  }
+  return rows;
+};
+
+const stepOf = (segment: Segment, page: Page, fileEnd: boolean, end: boolean): Step => {
+  const { mark, badStart, flaws } = segment;
+  const rows = takeCorrected(segment);
   flaws.see(rows);
   flaws.say(page.columns, fileEnd);
   const { count, vectors, columns } = rows;
@@ -172,6 +180,7 @@ export const tableReading = (
     ...{ source, pages, writer, report, closed, mark, badStart },
     ...{ taken: 0, malformed: 0, notation: undefined, isNotationKnown: false },
     flaws: flawsOf(source.table, report),
+    timeline: newTimeline(ROW_TIMES),
     isNews: onceAnHour(() => performance.now()),
   };
   const reading = steps(segment);

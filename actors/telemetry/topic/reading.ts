@@ -17,6 +17,7 @@ import { addTlsHandshakes, awaitConnection, type TlsHandshakes } from '../logs/t
 import type { TableMark } from '../position.ts';
 import { steadyClock } from '../steady-clock.ts';
 import type { Reading, Reporter, Step } from '../step.ts';
+import { type Mend, menderOf } from './flaws.ts';
 import type { RouterFlow } from './goflow.ts';
 import { type Paired, type Pairing, pairingOf } from './pairing.ts';
 import {
@@ -50,6 +51,7 @@ type Work = {
   /** Paired flows are in time order already. They wait in `order` only if the topic has other flows too, and otherwise here. */
   readonly paired: Placed[];
   readonly handshakes: TlsHandshakes;
+  readonly mend: Mend;
   /** For each partition, the flows that wait for earlier flows from other partitions. */
   readonly queues: Queued[][];
   /** The end offsets of the partitions, as the brokers last reported them. */
@@ -215,8 +217,10 @@ const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched):
       work.others = undefined;
       flows += 1;
       open[partition]!.add(offset);
-      const atUs = 'router' in told ? told.receivedUs : told.lastUs;
-      queues[partition]!.push({ told, atUs, origin: { partition, offset } });
+      const origin = { partition, offset };
+      const flow = 'router' in told ? told : work.mend(told, origin);
+      const atUs = 'router' in flow ? flow.receivedUs : flow.lastUs;
+      queues[partition]!.push({ told: flow, atUs, origin });
     }
   }
   work.next = page.positions;
@@ -305,10 +309,14 @@ export const topicReading = (
   open: Connect,
 ): Reading => {
   const from = parseTopicPlace(mark.after);
+  const warn = (text: string, origin?: Origin): void => {
+    if (work.isNews(text)) report.log('warn', text, { topic: source.topic, ...origin });
+  };
   const work: Work = {
     ...{ source, settings, report, from, next: from.next, rows: mark.rows, others: 0 },
     ...{ queues: [], ends: [], open: [], out: [], isNews: onceAnHour(now), anew: new Set() },
     order: orderOf(source.waitS, source.flowsMax),
+    mend: menderOf(warn),
     paired: [],
     handshakes: newLru(),
     wasPutBack: false,
