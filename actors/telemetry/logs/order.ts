@@ -30,6 +30,9 @@ export type Order<T extends Timed = FlowRecord> = {
   newestUs(): number;
 };
 
+const OVERRUN =
+  'too many flows wait, so late ones are analysed ahead of their turn, and attacks may be missed or reported several times: raise source.flowsMax';
+
 /** This many consecutive flows this far in the past mean that time has jumped: logs were concatenated, or a clock was wrong. */
 const BACK_S = 3_600;
 const BACK_RUN = 64;
@@ -58,10 +61,14 @@ const jumpWatch = (): ((record: Timed, next: number, newest: number) => boolean)
   };
 };
 
-/** A flow may arrive up to `waitS` after its last packet. If more than `waitingMax` flows wait, the oldest leave early. */
+/**
+ * A flow may arrive up to `waitS` after its last packet. If more than `waitingMax` flows wait, the oldest leave early. `warn` is called
+ * whenever that passes the log's clock, because all new flows are then late and push the time further ahead.
+ */
 export const orderOf = <T extends Timed = FlowRecord>(
   waitS: number,
   waitingMax: number,
+  warn?: (text: string) => void,
 ): Order<T> => {
   const bySecond = new Map<number, T[]>();
   let waiting = 0;
@@ -108,12 +115,15 @@ export const orderOf = <T extends Timed = FlowRecord>(
       waiting -= taken.length;
       const seconds = [...bySecond.keys()].sort((a, b) => a - b);
       for (const second of seconds) {
-        if (taken.length >= countMax || (second >= due && waiting <= waitingMax)) break;
+        const isEarly = second >= due;
+        if (taken.length >= countMax || (isEarly && waiting <= waitingMax)) break;
+        if (isEarly && second > newest) warn?.(OVERRUN);
         const records = bySecond.get(second)!;
         const some = records.splice(0, countMax - taken.length);
         for (const record of some) taken.push(record);
         waiting -= some.length;
-        next = Math.max(next, records.length > 0 ? second : second + 1);
+        // A second that leaves early may not have been logged in full yet.
+        next = Math.max(next, records.length > 0 || isEarly ? second : second + 1);
         if (records.length === 0) bySecond.delete(second);
       }
       return taken;

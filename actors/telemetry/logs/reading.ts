@@ -229,7 +229,9 @@ export const logReading = (
   const entries: Entries = {
     ...{ source, report, handshakes: newLru(), reasons: new Map(), flows: 0, newestUs: 0 },
     isNews: onceAnHour(now),
-    order: orderOf(source.waitS, source.flowsMax),
+    order: orderOf(source.waitS, source.flowsMax, (text) => {
+      if (entries.isNews(text)) report.log('warn', text, { log: source.path });
+    }),
     counts: { lines: 0, other: 0, malformed: 0 },
   };
   const steady = steadyClock(now);

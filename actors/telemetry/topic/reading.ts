@@ -315,7 +315,7 @@ export const topicReading = (
   const work: Work = {
     ...{ source, settings, report, from, next: from.next, rows: mark.rows, others: 0 },
     ...{ queues: [], ends: [], open: [], out: [], isNews: onceAnHour(now), anew: new Set() },
-    order: orderOf(source.waitS, source.flowsMax),
+    order: orderOf(source.waitS, source.flowsMax, warn),
     mend: menderOf(warn),
     paired: [],
     handshakes: newLru(),
