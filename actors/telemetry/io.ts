@@ -20,6 +20,7 @@ import { progressOf } from './progress.ts';
 import { noReading } from './reading.ts';
 import { isRecording } from './recording.ts';
 import type { Reading, Step } from './step.ts';
+import { PACKED } from './unpacking/unpacking.ts';
 
 const MIGRATIONS = ['CREATE TABLE position (id INTEGER PRIMARY KEY CHECK (id = 1), value TEXT)'];
 
@@ -70,9 +71,13 @@ const captureOf = (source: SourceConfig, file: SourceFile | undefined): string =
   return 'path' in source ? `${source.kind}:${path.basename(source.path)}` : source.kind;
 };
 
+/** A compressed log is read once, whatever `follow` says. */
+const isPackedLog = (source: SourceConfig): boolean =>
+  'follow' in source && PACKED.test(source.path);
+
 const beginningOf = (source: SourceConfig, file: InputFile | undefined) => ({
   capture: captureOf(source, file),
-  isRecorded: isRecording(source, file === undefined ? [] : [file]),
+  isRecorded: isPackedLog(source) || isRecording(source, file === undefined ? [] : [file]),
 });
 
 const filesOf = (source: FileSource, port: IoPort<Self>): readonly InputFile[] => {

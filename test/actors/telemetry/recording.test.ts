@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/telemetry/config.ts';
 import { isRecording } from '#actors/telemetry/recording.ts';
+import { logFolder } from '#test/kit/traffic/judged-log.ts';
+import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
 
 const is = (source: object, files: readonly { readonly isPipe: boolean }[] = []): boolean =>
   isRecording(config.parse({ source }).source, files);
@@ -18,4 +20,16 @@ test('what goes on, or comes from a network, is none', () => {
   expect(is({ kind: 'live', interface: 'lo' })).toBe(false);
   expect(is({ kind: 'netflow' })).toBe(false);
   expect(is({ kind: 'synthetic' })).toBe(false);
+});
+
+test.each([
+  ['conn.log.gz', true],
+  ['conn.log', false],
+])('a compressed log is a recording although `follow` is on: %s', async (name, isRecorded) => {
+  const folder = logFolder();
+  const source = { kind: 'zeek', path: `${folder}/${name}` };
+  const { adapter, messages } = await telemetryReader(folder, source);
+  await adapter.commands.begin({});
+  await adapter.close?.();
+  expect(messages).toMatchObject([{ kind: 'began', isRecorded }]);
 });
