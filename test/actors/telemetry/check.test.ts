@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { check } from '#actors/telemetry/check.ts';
+import { check, warn } from '#actors/telemetry/check.ts';
 import { config } from '#actors/telemetry/config.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
 
@@ -53,4 +53,21 @@ test.each([
   [{ kind: 'live' }],
 ])('settings that do not belong to the source are refused: %j', (source) => {
   expect(config.safeParse({ source }).success).toBe(false);
+});
+
+test.each([
+  [{ kind: 'eve', path: 'eve.json' }, 128, []],
+  [{ kind: 'eve', path: 'eve.json' }, 129, ['ensemble.config.pendingMax']],
+  [{ kind: 'netflow' }, 300, ['ensemble.config.pendingMax', 'ml.config.inFlightMax']],
+  [{ kind: 'pcap', path: 'x.pcap' }, 300, []],
+])('batches in flight that engines would skip get a warning: %j, %i', (source, count, limits) => {
+  const view = topology(source);
+  const actors = Object.entries({
+    telemetry: config.parse({ source, batchesInFlightMax: count }),
+    ensemble: { pendingMax: 128 },
+    ml: { inFlightMax: 256 },
+  }).map(([actor, settings]) => ({ ...view.actors[0]!, actor, path: actor, config: settings }));
+  expect(warn({ ...view, actors }, { offHeapMb: 1_024 }).map(({ message }) => message)).toEqual(
+    limits.map((limit) => expect.stringContaining(limit)),
+  );
 });
