@@ -152,6 +152,9 @@ const finish = (state: State, slot: number, otherwise: CloseReason): void => {
   remove(table, slot, queueOf(table, phase));
 };
 
+/** However long flows may last, one that is this far ahead of the clock is from before the clock was set back. */
+const AHEAD_US_MAX = 120e6;
+
 /**
  * Whether a flow has been idle for longer than `silenceUs`. A flow from before the clock was set back would never time out and would
  * block the queue. It is due once the new timeline has lasted a while, so that a few stray packets do not end it.
@@ -160,7 +163,10 @@ const isDue = (state: State, slot: number, silenceUs: number): boolean => {
   const { table, limits, clockUs } = state;
   const silentUs = clockUs - table.slab[slot * ROW + S.lastUs]!;
   if (silentUs > silenceUs) return true;
-  return -silentUs > limits.timeoutUs && clockUs - state.backUs > limits.reorderUs;
+  return (
+    -silentUs > Math.min(limits.timeoutUs, AHEAD_US_MAX) &&
+    clockUs - state.backUs > limits.reorderUs
+  );
 };
 
 const sweep = (state: State): void => {

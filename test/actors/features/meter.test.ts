@@ -339,3 +339,13 @@ test('a few packets from long ago end no flow', () => {
   const old = [fwdUdp(-3_600_000, 1), fwdUdp(-3_599_999, 1)];
   expect(meter([...HANDSHAKE, ...old, ...CLOSE])).toHaveLength(2);
 });
+
+test('a long flow timeout does not hold closed flows back after the clock was set back', () => {
+  const closed = [fwd(600_000, { flags: 'R', from: 1 }), fwd(0, { flags: 'R', from: 2 })];
+  const reader = captureReader(0, 64);
+  reader.push(pcap([...closed, fwdUdp(1, 1), fwdUdp(6_000, 1)]));
+  const { bytes, count } = reader.end().batch!;
+  const running = createMeter(config.parse({ flowTimeoutMs: 1_800_000 }));
+  for (let row = 0; row < count; row++) running.packet(recordsOf(bytes), row);
+  expect(flowsOf(running.take(true)).map(({ sourcePort }) => sourcePort)).toEqual([1, 2]);
+});
