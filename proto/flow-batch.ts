@@ -241,7 +241,7 @@ export const FLOW = layoutOf({
   /** Bits of CLUE and DOUBT (clues.ts, doubts.ts). */
   clues: 'u32',
   doubts: 'u32',
-  /** The number of idle periods that the responder ended by sending data. */
+  /** The number of pauses of over five seconds that the responder ended by sending data. */
   wakes: 'u32',
   sourcePort: 'u16',
   destinationPort: 'u16',

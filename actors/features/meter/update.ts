@@ -207,7 +207,7 @@ export const addPacket = (
   if (slab[base + S.length] === 0) begin(slab, base, view, at, timeUs);
   else {
     intervals(slab, base, timeUs, forward, activityTimeoutUs);
-    heedWake(slab, base, view, at, forward, length, pauseUs, activityTimeoutUs);
+    heedWake(slab, base, view, at, forward, length, pauseUs);
   }
   if (forward) {
     if (slab[base + S.fwdLength] === 0) {

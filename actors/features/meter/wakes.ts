@@ -11,6 +11,8 @@ const { offset: P } = PACKET;
 const CONTROL = TCP_FLAG.syn | TCP_FLAG.fin;
 /** A stack replies to a keep-alive at once. A later acknowledgement is for something that the sensor has missed. */
 const REPLY_US_MAX = 1e6;
+/** This does not follow `activityTimeoutMs`. With a low value, every slow answer would pass for an order to a controlled host. */
+const PAUSE_US_MIN = 5e6;
 
 /** Follows a packet with `bytes` of payload that came `gapUs` after the one before. Its sequence numbers are not counted yet. */
 export const heedWake = (
@@ -21,7 +23,6 @@ export const heedWake = (
   forward: boolean,
   bytes: number,
   gapUs: number,
-  pauseMinUs: number,
 ): void => {
   const probedUs = slab[base + S.probedUs]!;
   const sequence = view.getUint32(at + P.tcpSequence, true);
@@ -32,7 +33,7 @@ export const heedWake = (
   // The probes of a zero window look the same, but then the receiver causes the pause.
   const isReply = isDue && isBare && bytes === 0 && view.getUint16(at + P.windowBytes, true) > 0;
   slab[base + S.probedUs] = isKeepAlive || isReply ? probedUs + gapUs : 0;
-  if (forward || bytes === 0 || isKeepAlive || probedUs + gapUs <= pauseMinUs) return;
+  if (forward || bytes === 0 || isKeepAlive || probedUs + gapUs <= PAUSE_US_MIN) return;
   if ((sequence + bytes) >>> 0 === slab[base + S.bwdNextSequence]) return;
   slab[base + S.wakes] = slab[base + S.wakes]! + 1;
 };

@@ -349,3 +349,14 @@ test('a long flow timeout does not hold closed flows back after the clock was se
   for (let row = 0; row < count; row++) running.packet(recordsOf(bytes), row);
   expect(flowsOf(running.take(true)).map(({ sourcePort }) => sourcePort)).toEqual([1, 2]);
 });
+
+test.each([100, 5_000, 60_000])(
+  'the pauses that a server ends count alike with an activity timeout of %i ms',
+  (activityTimeoutMs) => {
+    const answers = [300, 600, 10_000].map((ms) =>
+      bwd(ms, { flags: 'PA', payload: 9, sequence: ms }),
+    );
+    const { flows } = meterBytes(pcap([...HANDSHAKE, ...answers]), { activityTimeoutMs });
+    expect(flows.map(({ wakes }) => wakes)).toEqual([1]);
+  },
+);
