@@ -132,8 +132,14 @@ export type Said = {
   readonly exchange?: Exchange;
 };
 
+/** Linux may merge segments into packets of up to 512 KiB (BIG TCP). A damaged count far above that would pass for an upload. */
+const PACKET_BYTES_MAX = 1 << 20;
+
 const isPossible = ({ packets, bytes }: Way): boolean =>
-  packets >= 0 && packets <= PACKETS_MAX && bytes >= packets;
+  packets >= 0 &&
+  packets <= PACKETS_MAX &&
+  bytes >= packets &&
+  bytes <= Math.max(1, packets) * PACKET_BYTES_MAX;
 
 const isWithin = (value: number, max: number): boolean => !(value > max);
 

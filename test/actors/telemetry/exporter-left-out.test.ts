@@ -100,3 +100,15 @@ test('records wait for their template although ports that fell silent have left 
   expect(flows).toHaveLength(56);
   expect([lost > 0, counters.exporter_sets_unread]).toEqual([true, lost + 1]);
 });
+
+test('a record with more bytes than its packets can hold is left out, but merged segments count', () => {
+  const { read, flows, said } = reader();
+  const records = [12 * 524_280, 0xffff_ffff].map((bytes) => [
+    ...FLOW.slice(0, 3),
+    bytes,
+    ...FLOW.slice(4),
+  ]);
+  read(packet9(HEAD, set(0, template(256, FIELDS)), data(256, FIELDS, ...records)));
+  expect(flows.map(({ forward }) => forward.bytes)).toEqual([12 * 524_280]);
+  expect(said).toEqual([expect.stringContaining('impossible')]);
+});
