@@ -8,7 +8,7 @@ import {
   type TopologyWarn,
 } from '#runtime/topology/view.ts';
 import { config, type SourceConfig, type TelemetryConfig } from './config.ts';
-import { usableFiles } from './inspect.ts';
+import { isPackedLog, usableFiles } from './inspect.ts';
 import { logFault } from './logs/rotation.ts';
 import { isRecording } from './recording.ts';
 
@@ -40,8 +40,9 @@ const limitsIn = (topology: TopologyView): readonly { name: string; batches: num
 const batchWarnings = (topology: TopologyView): readonly CheckMessage[] =>
   actorsOf(topology, 'telemetry').flatMap((actor) => {
     const { source, batchesInFlightMax } = actor.config as TelemetryConfig;
+    if (isRecording(source, []) || isPackedLog(source)) return [];
     return limitsIn(topology)
-      .filter(({ batches }) => batches < batchesInFlightMax && !isRecording(source, []))
+      .filter(({ batches }) => batches < batchesInFlightMax)
       .map(({ name, batches }) => ({
         path: `${actor.path}.config.batchesInFlightMax`,
         message: `only ${batches} batches can wait for their scores, so attacks may be missed in a burst or a backlog: lower it, or raise ${name}`,

@@ -158,6 +158,10 @@ export const usableFiles = (source: {
   return err(`no file in ${path.resolve(source.path)} can be read, the first one: ${first}`);
 };
 
+/** A compressed log is read once, whatever `follow` says. */
+export const isPackedLog = (source: SourceConfig): boolean =>
+  'follow' in source && PACKED.test(source.path);
+
 const REORDER_US = 1e6;
 
 /** The words that strftime writes into the file names of tcpdump -G. */

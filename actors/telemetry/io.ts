@@ -6,7 +6,7 @@ import { type Account, uselessness } from './account.ts';
 import type { SourceConfig, TelemetryConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
 import type { SourceFile } from './files.ts';
-import { type FileSource, type InputFile, usableFiles } from './inspect.ts';
+import { type FileSource, type InputFile, isPackedLog, usableFiles } from './inspect.ts';
 import { openerOf } from './opening.ts';
 import {
   afterFile,
@@ -20,7 +20,6 @@ import { progressOf } from './progress.ts';
 import { noReading } from './reading.ts';
 import { isRecording } from './recording.ts';
 import type { Reading, Step } from './step.ts';
-import { PACKED } from './unpacking/unpacking.ts';
 
 const MIGRATIONS = ['CREATE TABLE position (id INTEGER PRIMARY KEY CHECK (id = 1), value TEXT)'];
 
@@ -70,10 +69,6 @@ const captureOf = (source: SourceConfig, file: SourceFile | undefined): string =
   if (file !== undefined) return `${source.kind}:${file.name}`;
   return 'path' in source ? `${source.kind}:${path.basename(source.path)}` : source.kind;
 };
-
-/** A compressed log is read once, whatever `follow` says. */
-const isPackedLog = (source: SourceConfig): boolean =>
-  'follow' in source && PACKED.test(source.path);
 
 const beginningOf = (source: SourceConfig, file: InputFile | undefined) => ({
   capture: captureOf(source, file),

@@ -60,6 +60,7 @@ test.each([
   [{ kind: 'eve', path: 'eve.json' }, 129, ['ensemble.config.pendingMax']],
   [{ kind: 'netflow' }, 300, ['ensemble.config.pendingMax', 'ml.config.inFlightMax']],
   [{ kind: 'pcap', path: 'x.pcap' }, 300, []],
+  [{ kind: 'eve', path: 'eve.json.gz' }, 300, []],
 ])('batches in flight that engines would skip get a warning: %j, %i', (source, count, limits) => {
   const view = topology(source);
   const actors = Object.entries({
