@@ -210,7 +210,8 @@ export const repeatsAmong = (
   requestCount: number,
   fromSecond: number,
 ): number => {
-  if (repeats.second < fromSecond) return 0;
+  // The count is negative if turns of an earlier TLS handshake were taken back. In the record's byte, that would wrap to the maximum.
+  if (repeats.second < fromSecond || requestCount <= 0) return 0;
   const { requests, connections, fetches } = repeats;
   const connectionCount = lengthUnlessBlocks(connections);
   const longest = Math.max(lengthUnlessBlocks(requests), connectionCount);
