@@ -187,7 +187,7 @@ export const windowSide = (view: DataView, row: number): (typeof WINDOW_SIDES)[n
 export const repeatedRequests = (view: DataView, row: number): number =>
   REPEATS_UNIT * WINDOW.get.repeats(view, row);
 
-/** Whether the window is that of a web server which was seen to answer its requests promptly (coping.ts). */
+/** Whether the window is that of a server which was seen to answer its web requests promptly, or to get too few for a flood (coping.ts). */
 export const copes = (view: DataView, row: number): boolean =>
   windowSide(view, row) === 'destination' && WINDOW.get.variedAnswers(view, row) === 1;
 

@@ -59,7 +59,7 @@ export type Subject = {
   readonly isShared?: boolean;
   /** Another machine may have forged the evidence against the source. It is reported, but does not count towards a drop. */
   readonly isForgeable?: boolean;
-  /** The window is that of a web server which answers promptly, so a rise of its traffic does not count towards a drop. */
+  /** The window is that of a server which answers promptly or is lightly used, so a rise of its traffic does not count towards a drop. */
   readonly isCoping?: boolean;
   /** The traffic may be that of a legitimate client during an outage, so it does not count towards a drop for a flood. */
   readonly mayBeOutage?: boolean;

@@ -3,6 +3,7 @@
  * harm cannot avoid a queue, in which its own requests wait too.
  */
 import { WINDOW } from '#proto/flow-batch.ts';
+import { unasked } from '#proto/unsolicited.ts';
 import { serversOf } from '#proto/window.ts';
 import { topPeerIn } from './bystanders.ts';
 import { C, FINE, FINE_BUCKETS, plus, settle, sumOf } from './counters.ts';
@@ -96,7 +97,8 @@ export const isDown = (host: Host, second: number): boolean => {
 const isCoping = (host: Host, second: number): boolean => {
   const sum = sumsUpTo(host, second);
   const requests = sum(C.requests);
-  if (requests <= 0 || sum(C.stalls) >= STALLS_MAX) return false;
+  // Stalls are what the rule for slow requests counts, so at the server they are no second opinion on it.
+  if (requests <= 0 || (host.side === 'source' && sum(C.stalls) >= STALLS_MAX)) return false;
   const served = sum(C.served);
   const ended = served + lostToOutage(host, second);
   const expected = Math.max(UNDER_WAY_MAX, ended);
@@ -108,6 +110,17 @@ const isCoping = (host: Host, second: number): boolean => {
     waitedS + connectingS <= MEAN_WAIT_MAX_S * Math.max(UNDER_WAY_MAX, served) &&
     sum(C.payloadBytes) <= EXCHANGE_BYTES_MAX * expected
   );
+};
+
+/** No rule reports a flood by itself with fewer requests or connections in ten seconds, or fewer unsolicited packets in a window. */
+const FLOOD_MIN = { requests: 500, unasked: 30 } as const;
+
+/** Whether a server gets too little for a flood. A few dozen long connections are enough to raise the traffic of a quiet one. */
+const isLightlyUsed = (server: Host, second: number, view: DataView, row: number): boolean => {
+  if (unasked(view, row) >= FLOOD_MIN.unasked || WINDOW.get.tcpPackets(view, row) === 0)
+    return false;
+  const sum = sumsUpTo(server, second);
+  return Math.max(sum(C.requests), sum(C.handshakes)) < FLOOD_MIN.requests;
 };
 
 /** A client that is this fast at one server for one second is a flood, however well its server copes. */
@@ -159,7 +172,10 @@ export const describeService = (windows: Known, host: Host, view: DataView, row:
   const { second, settings, isOfFlows } = windows;
   if (isOfFlows) return;
   if (host.side === 'destination') {
-    const isUnharmed = isCoping(host, second) || isTurningAway(host, second);
+    const isUnharmed =
+      isLightlyUsed(host, second, view, row) ||
+      isCoping(host, second) ||
+      isTurningAway(host, second);
     if (isUnharmed) WINDOW.set.variedAnswers(view, row, 1);
   } else if (WINDOW.get.payloadBytes(view, row) === 0) {
     if (isTurningAway(host, second)) WINDOW.set.variedAnswers(view, row, 1);

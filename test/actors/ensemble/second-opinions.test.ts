@@ -1,0 +1,79 @@
+/** Ordinary clients that match a rule, and for which a second engine has no evidence of its own. */
+import { expect, test } from 'vitest';
+import type { LabPacket } from '#test/lab/packet.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
+import type { Scene } from '#test/lab/scene.ts';
+import { type Talk, talk } from '#test/lab/talk.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+type Act = (line: Talk, scene: Scene) => void;
+type Setting = {
+  readonly count: number;
+  readonly port?: number;
+  readonly gapUs?: number;
+  readonly ml?: boolean;
+  /** The server has had visitors before, so `math` has a baseline for it. */
+  readonly isKnown?: boolean;
+  readonly rewrite?: (packets: readonly LabPacket[]) => readonly LabPacket[];
+};
+
+const RECORD = '\x17\x03\x03';
+
+const overTls =
+  (...replies: readonly number[]): Act =>
+  (line) => {
+    line.say('client', 517, '\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03');
+    line.say('server', 4_000, '\x16\x03\x03');
+    line.say('client', 500, RECORD);
+    for (const bytes of replies) line.say('server', bytes, RECORD);
+  };
+
+const messages =
+  (count: number, everyS: number, [min, max]: readonly [number, number], text = RECORD): Act =>
+  (line, { rng }) => {
+    for (let n = 0; n < count; n += 1) {
+      line.wait(everyS * 1e6);
+      line.say('client', rng.between(min, max), text);
+    }
+  };
+
+const visit = (scene: Scene): void => {
+  for (let atUs = scene.beganUs - 90e6; atUs < scene.beganUs; atUs += 5e5) {
+    const line = talk(scene, { client: scene.outside(), server: scene.inside(5), port: 443, atUs });
+    line.open();
+    overTls(scene.rng.between(900, 9_000))(line, scene);
+    line.close('client');
+  }
+};
+
+/** The distinct policies for the connections of one external address. */
+const actionsOf = async (setting: Setting, ...acts: readonly Act[]): Promise<string[]> => {
+  const { count, port = 443, gapUs = 5e4, ml = false, isKnown, rewrite } = setting;
+  const make = (scene: Scene): void => {
+    if (isKnown) visit(scene);
+    const ends = { client: scene.outside(), server: scene.inside(5), port, tripUs: 9_000 };
+    for (let n = 0; n < count; n += 1) {
+      const atUs = scene.beganUs + n * gapUs;
+      const line = talk(scene, { ...ends, clientPort: 20_000 + n, atUs });
+      line.open();
+      for (const act of acts) act(line, scene);
+    }
+    if (rewrite) scene.packets.push(...rewrite(scene.packets.splice(0)));
+  };
+  const scenario = { ...scenarioNamed('coffee-break'), make };
+  const { incidents } = await judgeVariant(scenario, 'development', 1, ml);
+  return [...new Set(incidents.map(({ action }) => action))];
+};
+
+const upload: Act = (line) => line.say('client', 200, 'POST /log HTTP/1.1\r\n');
+
+test.each<[string, number, string, number, Act[]]>([
+  ['WebSockets', 50, 'rate_limit', 443, [overTls(287, 287, 200), messages(18, 15, [40, 90])]],
+  ['slow uploads', 100, 'rate_limit', 80, [upload, messages(50, 5, [40, 90], 'a')]],
+  ['slow uploads', 150, 'drop', 80, [upload, messages(50, 5, [40, 90], 'a')]],
+])(
+  '%s that raise the traffic of a quiet server: %i get a %s',
+  async (_, count, action, port, acts) => {
+    expect(await actionsOf({ count, port, isKnown: true }, ...acts)).toEqual([action]);
+  },
+);
