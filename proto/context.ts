@@ -35,7 +35,7 @@ export const CONTEXT = {
   dismissed: 0x2000,
   /** The connection's start was not seen, and its first segment went from a lower port to an ephemeral one, as a server's do. */
   backwards: 0x4000,
-  /** An outage would explain the flow: the responder ended it at once without a response, its last response was a prompt failure, its client's server is down or has fallen silent in a long conversation, or only the headers of an upload arrived. Also set if the sensor has missed a part of the flow. */
+  /** An outage would explain the flow: the responder ended it at once without a response, its last response was a prompt failure, its client's server is down or has fallen silent in a long conversation, or only the headers of an upload arrived. Also set if the sensor has missed a part of the flow, or if its stall may be heartbeats. */
   outage: 0x8000,
 } as const;
 

@@ -16,7 +16,7 @@ import {
   varianceOf,
 } from './state.ts';
 import { type FlowTable, portOf, writeEnd } from './table.ts';
-import { hasFallenSilent, pausesOf } from './waiting.ts';
+import { hasFallenSilent, mayBeHeartbeats, pausesOf } from './waiting.ts';
 
 const { offset: C, size: COLUMN_BYTES } = FLOW;
 
@@ -171,7 +171,10 @@ const columns = (
   }
   FLOW.set.clues(view, row, slab[b + S.clues]!);
   FLOW.set.doubts(view, row, slab[b + S.doubts]!);
-  const doubt = isPartlyMissed(slab, b) || hasFallenSilent(slab, b) ? CONTEXT.outage : 0;
+  const doubt =
+    isPartlyMissed(slab, b) || hasFallenSilent(slab, b) || mayBeHeartbeats(slab, b)
+      ? CONTEXT.outage
+      : 0;
   FLOW.set.context(view, row, slab[b + S.context]! | pausesOf(slab, b) | doubt);
   FLOW.set.wakes(view, row, slab[b + S.wakes]!);
   FLOW.set.forwardResentBytes(view, row, resentOf(slab, b, true));

@@ -39,6 +39,12 @@ const REQUEST = {
   spoken: 0x400,
   /** In this flow or an earlier one, the responder has served a reused connection whose initiator had not stalled, as in a WebSocket. */
   conversed: 0x800,
+  /** In this flow or an earlier one, the responder has answered an initiator that had not stalled. */
+  answered: 0x1000,
+  /** The connection carries plain HTTP, in which each request is due a response, or the capture is too short to tell. */
+  http: 0x2000,
+  /** The initiator has sent a TLS record that may be a piece of a slow web request. */
+  dripped: 0x4000,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
 const STALLING = REQUEST.unfinished | REQUEST.stalled | REQUEST.full | REQUEST.parting;
@@ -68,6 +74,16 @@ const blameOf = (slab: Float64Array, base: number, bytes: number): number => {
   return (state & STALLING) === 0 ? REQUEST.waited | REQUEST.parting : REQUEST.stalled;
 };
 
+/** Updates `state` with what the initiator's segment shows of the protocol. */
+const withProtocol = (state: number, view: DataView, at: number, bytes: number): number => {
+  const speech = view.getUint8(at + P.speech);
+  if (speech === SPEECH.secret)
+    return beginsRequest(view, at, bytes) ? state : state | REQUEST.dripped;
+  if (speech !== SPEECH.webRequest && speech !== SPEECH.cut) return state;
+  const isUpgrade = (view.getUint8(at + P.marks) & PACKET_MARK.webSocket) !== 0;
+  return isUpgrade ? state & ~REQUEST.http : state | REQUEST.http;
+};
+
 const heedRequest = (
   slab: Float64Array,
   base: number,
@@ -83,7 +99,7 @@ const heedRequest = (
   if (ahead <= 0) return;
   const isFirst = (slab[base + S.request]! & REQUEST.spoken) === 0;
   const timeUs = slab[base + S.lastUs]!;
-  let state = slab[base + S.request]! & ~REQUEST.unfinished;
+  let state = withProtocol(slab[base + S.request]! & ~REQUEST.unfinished, view, at, bytes);
   const isNew = (state & REQUEST.pending) === 0;
   const isAfterPause = !isFirst && isLate(slab, base, timeUs);
   if (isFirst && beginsRequest(view, at, bytes)) {
@@ -111,7 +127,8 @@ const heedResponse = (slab: Float64Array, base: number, pauseUs: number): void =
   const blame = (state & STALLING) === 0 ? REQUEST.waited : REQUEST.stalled;
   const isBlamed = isSlow || (state & REQUEST.parting) !== 0;
   const proof = (state & (REQUEST.reused | STALLING)) === REQUEST.reused ? REQUEST.conversed : 0;
-  slab[base + S.request] = (state & ~OF_NEWEST) | (isBlamed ? blame : 0) | proof;
+  const answered = isPending && (state & STALLING) === 0 ? REQUEST.answered : 0;
+  slab[base + S.request] = (state & ~OF_NEWEST) | (isBlamed ? blame : 0) | proof | answered;
 };
 
 /** A burst may fill the initiator's window for a moment. A client that reopens it only after a pause is reading slowly. */
@@ -195,7 +212,24 @@ const isOneMessage = (slab: Float64Array, base: number): boolean =>
 
 /** The value of `S.request` with which the next flow of the same connection begins. */
 export const nextRequestOf = (slab: Float64Array, base: number): number =>
-  slab[base + S.request]! & REQUEST.conversed;
+  slab[base + S.request]! & (REQUEST.conversed | REQUEST.answered | REQUEST.http);
+
+/** Whether the responder has accepted a session in which messages may need no response, as in MQTT or a WebSocket. */
+const isSession = (state: number): boolean =>
+  (state & (REQUEST.answered | REQUEST.http)) === REQUEST.answered;
+
+/** Whether this later flow of a session has only messages of the initiator, and none that could belong to a web request. */
+const isPublishing = (slab: Float64Array, base: number): boolean => {
+  const state = slab[base + S.request]!;
+  if (!isSession(state) || totalOf(slab, base + S.bwdLength) > 0) return false;
+  return (state & (REQUEST.spoken | REQUEST.dripped | REQUEST.full)) === REQUEST.spoken;
+};
+
+/** Whether the flow's stall may be the heartbeats of a session. Only the windows can tell those from a slow request over TLS. */
+export const mayBeHeartbeats = (slab: Float64Array, base: number): boolean => {
+  const state = slab[base + S.request]!;
+  return isSession(state) && (state & (REQUEST.stalled | REQUEST.parting)) !== 0;
+};
 
 /** Whether the responder of a long conversation has stopped responding. Its client's heartbeats then look like a slow request. */
 export const hasFallenSilent = (slab: Float64Array, base: number): boolean =>
@@ -205,6 +239,7 @@ export const hasFallenSilent = (slab: Float64Array, base: number): boolean =>
 export const pausesOf = (slab: Float64Array, base: number): number => {
   const state = slab[base + S.request]!;
   if ((state & REQUEST.full) === 0 && isKeptAlive(slab, base)) return CONTEXT.waited;
+  if (isPublishing(slab, base)) return CONTEXT.waited;
   if ((state & STALLING) !== 0) return CONTEXT.stalled;
   if (slab[base + S.syn] === 0 && (state & REQUEST.begun) === 0)
     return isOneMessage(slab, base) ? CONTEXT.waited : 0;

@@ -77,3 +77,33 @@ test.each<[string, number, string, number, Act[]]>([
     expect(await actionsOf({ count, port, isKnown: true }, ...acts)).toEqual([action]);
   },
 );
+
+const exchange =
+  (request: string, response: string): Act =>
+  (line) => {
+    line.say('client', request.length, request);
+    line.say('server', response.length, response);
+  };
+
+const GET = 'GET /feed HTTP/1.1\r\nHost: shop.example\r\n';
+const upgrade = exchange(`${GET}Upgrade: websocket\r\n\r\n`, 'HTTP/1.1 101 Switching Protocols');
+const readings = messages(18, 15, [40, 90], '\x30\x20');
+
+test.each<[string, number, Act[], string[]]>([
+  ['MQTT', 1883, [exchange('\x10\x26\0\x04MQTT', '\x20\x02\0\0'), readings], []],
+  ['MQTT over TLS', 8883, [overTls(26), messages(18, 15, [40, 90])], []],
+  ['WebSockets', 80, [upgrade, readings], []],
+  ['WebSockets over TLS', 443, [overTls(200), messages(18, 15, [150, 250])], []],
+  ['plain HTTP', 80, [exchange(`${GET}\r\n`, 'HTTP/1.1 200 OK'), readings], ['rate_limit']],
+])('minutes of one-way messages after a response in %s', async (_, port, acts, actions) => {
+  expect(await actionsOf({ count: 60, port }, ...acts)).toEqual(actions);
+});
+
+test('the model does not get heartbeats over TLS dropped', async () => {
+  const acts: Act[] = [
+    overTls(287, 287, 200),
+    messages(5, 30, [60, 60]),
+    (line) => line.close('client'),
+  ];
+  expect(await actionsOf({ count: 60, gapUs: 1e5, ml: true }, ...acts)).toEqual(['rate_limit']);
+});
