@@ -6,12 +6,14 @@
 import type { Connections } from './conversation.ts';
 import type { Host } from './host.ts';
 import type { Segment } from './segment.ts';
-import { hasResponded, mayBeUpgraded } from './stalls.ts';
+import { hasResponded, isReplyUnclear, mayBeUpgraded } from './stalls.ts';
 
 /** A record of TLS 1.3 with a client's empty frame (RFC 6455, 5.2). */
 const FRAME_BYTES_MIN = 28;
 /** One with the header `X-a: b`, which the original Slowloris repeats. */
 const SLOWLORIS_BYTES = 30;
+/** Its successors put a number of up to four digits there. Longer pieces are as likely to be messages in JSON. */
+const NUMBERED_BYTES_MAX = 33;
 const VARIED = -1;
 /** As long as the window in which slow requests are counted. */
 const KEPT_S = 60;
@@ -26,6 +28,7 @@ export const followHeartbeat = (table: Connections, p: Segment, client: Host): n
   const bytes = p.payloadBytes;
   if (bytes >= FRAME_BYTES_MIN && hasResponded(table, table.turn.at)) return -1;
   if (!mayBeUpgraded(table, table.turn.at)) return 0;
+  if (bytes > NUMBERED_BYTES_MAX && isReplyUnclear(table, table.turn.at)) return -1;
   const isFirst = p.second - client.beats.second > KEPT_S;
   const excused = isFirst ? 0 : client.beats.count;
   const isFrame = bytes >= FRAME_BYTES_MIN && bytes !== SLOWLORIS_BYTES;

@@ -174,9 +174,14 @@ const REPLIED = HTTP2 + 1;
 
 /** The server has sent more than session tickets, so it has responded to a whole request. */
 const RESPONDED = HTTP2 + 2;
+/** Like REPLIED, but nothing shows that the server's last word was only session tickets or the end of its handshake. */
+const UNCLEAR = HTTP2 + 3;
 /** The client has sent its keys. The size of the server's next segment is added to this mark. */
-const KEYED = HTTP2 + 3;
-/** Tickets and the response that opens a WebSocket are shorter. Certificates, which come late if the hello is retried, are longer. */
+const KEYED = HTTP2 + 4;
+/** This bit is added too, once a second ticket or the ChangeCipherSpec of TLS 1.2 shows that the segment was no response. */
+const TICKETED = 0x1000;
+const CIPHER_CHANGE_BYTES = 6;
+/** Tickets are shorter. Certificates, which come late if the hello is retried, are longer. */
 const REPLY_BYTES_MAX = 1_200;
 
 /** The session tickets of a connection have one size. So if two segments after the client's keys differ, one is a response. */
@@ -189,12 +194,18 @@ const heedReplies = ({ words, turn }: Connections, at: number, p: Segment): void
     words[at + E.http2] = KEYED;
     // The connection's age counts from here, or the tickets after a slow handshake would pass for a late response.
     words[at + E.firstSecond] = p.second;
-  } else if (mark >= KEYED && p.speech === SPEECH.secret && p.payloadBytes <= REPLY_BYTES_MAX) {
+  } else if (mark >= KEYED && p.speech === SPEECH.secret) {
     if (words[at + E.speech] !== SPEECH.secret) return;
     const sized = KEYED + p.payloadBytes;
-    if (mark === KEYED) words[at + E.http2] = sized;
-    // The end of a TLS 1.2 handshake and the settings of HTTP/2 are shorter than a response.
-    else if (mark !== sized && p.payloadBytes > WORD_BYTES_MAX) words[at + E.http2] = RESPONDED;
+    if (p.payloadBytes > REPLY_BYTES_MAX) {
+      if (mark >= KEYED + TICKETED) words[at + E.http2] = RESPONDED;
+    } else if (mark === KEYED) words[at + E.http2] = sized;
+    else if ((mark & ~TICKETED) === sized || p.payloadBytes === CIPHER_CHANGE_BYTES) {
+      words[at + E.http2] = mark | TICKETED;
+    } else if (p.payloadBytes > WORD_BYTES_MAX) {
+      // The end of a TLS 1.2 handshake and the settings of HTTP/2 are shorter than a response.
+      words[at + E.http2] = RESPONDED;
+    }
   }
 };
 
@@ -208,6 +219,14 @@ const mayHaveResponded = ({ words }: Connections, at: number): boolean =>
   words[at + E.http2]! >= HTTP2 &&
   words[at + E.http2] !== KEYED;
 
+/** Whether the TLS server's last word can be a response. Some servers send no tickets, or send them in the same segment. */
+export const isReplyUnclear = ({ words }: Connections, at: number): boolean => {
+  const mark = words[at + E.http2]!;
+  if (words[at + E.speech] !== SPEECH.secret) return false;
+  if (mark === UNCLEAR) return true;
+  return mark >= KEYED && mark < KEYED + TICKETED && words[at + E.answered]! > WORD_BYTES_MAX;
+};
+
 const followsReply = (table: Connections, at: number, p: Segment): boolean =>
   isWordAfterPause(table, p) &&
   !hasResponded(table, at) &&
@@ -217,7 +236,7 @@ const followsReply = (table: Connections, at: number, p: Segment): boolean =>
 
 /** Whether the connection may be a WebSocket over TLS, because its server may have accepted the request. */
 export const mayBeUpgraded = ({ words }: Connections, at: number): boolean =>
-  words[at + E.http2] === REPLIED;
+  words[at + E.http2] === REPLIED || words[at + E.http2] === UNCLEAR;
 
 /** What a web server sends before the client's keys is its handshake, however late it comes. */
 const isLateResponse = ({ words }: Connections, at: number, p: Segment): boolean =>
@@ -237,7 +256,9 @@ const heedWords = (table: Connections, at: number, p: Segment): void => {
       !turn.fromInitiator && turn.idleSeconds <= AT_ONCE_S && p.speech !== SPEECH.webError;
     setWait(words, at, turn.resumed ? WAIT.none : WAIT.stalled);
   } else if (turn.fromInitiator) {
-    if (!turn.isHttp2 && followsReply(table, at, p)) words[at + E.http2] = REPLIED;
+    if (turn.idleSeconds >= SILENCE_MIN_S && isReplyUnclear(table, at))
+      words[at + E.http2] = UNCLEAR;
+    else if (!turn.isHttp2 && followsReply(table, at, p)) words[at + E.http2] = REPLIED;
     if (wait === WAIT.added && !isCancel(p)) return;
     setWait(words, at, isDrip(table, at, p) ? WAIT.added : WAIT.none);
   } else if (p.speech === SPEECH.webError) setWait(words, at, WAIT.refused);

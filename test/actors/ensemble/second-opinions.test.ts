@@ -107,3 +107,14 @@ test('the model does not get heartbeats over TLS dropped', async () => {
   ];
   expect(await actionsOf({ count: 60, gapUs: 1e5, ml: true }, ...acts)).toEqual(['rate_limit']);
 });
+
+test.each<[string, string, number[], [number, number]]>([
+  ['a response without tickets', 'rate_limit', [200], [40, 90]],
+  ['a response, and some of them long,', 'rate_limit', [200], [40, 200]],
+  ['tickets and a long response', 'rate_limit', [287, 287, 1_400], [40, 90]],
+  ['tickets and a response in one segment', 'rate_limit', [1_400], [40, 90]],
+  ['three tickets', 'drop', [287, 287, 287], [40, 90]],
+])('varied messages after %s get a %s', async (_, action, replies, sizes) => {
+  const found = await actionsOf({ count: 600 }, overTls(...replies), messages(6, 15, sizes));
+  expect(found).toEqual([action]);
+});
