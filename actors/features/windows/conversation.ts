@@ -37,7 +37,7 @@ export const WAIT = {
   refused: 2,
   /** The client's newest payload looks like a stall, but may still be answered. */
   suspected: 3,
-  /** Not stalled. The TLS server has sent data long after the handshake, so it has received a whole request. */
+  /** Not stalled. The TLS server has sent data long after the handshake, or a keep-alive after its reply, so it has received a whole request. */
   served: 4,
   /** Not stalled yet. The TLS client has added a few bytes after a pause, as it does when it cancels a request or closes. */
   added: 5,

@@ -324,6 +324,14 @@ const heedParting = ({ words, turn }: Connections, at: number, p: Segment): void
   }
 };
 
+/** Whether a TLS server sends a keep-alive after what can be a response. It then holds the connection open of its own accord. */
+const isKeptOpen = (table: Connections, at: number, p: Segment): boolean => {
+  if (table.turn.fromInitiator || !isKeepAlive(table, at, p)) return false;
+  const wait = waitOf(table.words, at);
+  if (wait !== WAIT.none && wait !== WAIT.added) return false;
+  return hasResponded(table, at) || isReplyUnclear(table, at);
+};
+
 /** Follows a segment from either side, before its payload is counted. */
 export const heedWait = (table: Connections, at: number, p: Segment): void => {
   const { fromInitiator } = table.turn;
@@ -337,4 +345,5 @@ export const heedWait = (table: Connections, at: number, p: Segment): void => {
     table.turn.stalled = true;
     setWait(table.words, at, p.payloadBytes > 0 ? WAIT.suspected : WAIT.full);
   } else if (p.payloadBytes > 0) heedWords(table, at, p);
+  else if (isKeptOpen(table, at, p)) setWait(table.words, at, WAIT.served);
 };

@@ -1,5 +1,6 @@
 /** Ordinary clients that match a rule, and for which a second engine has no evidence of its own. */
 import { expect, test } from 'vitest';
+import { probing } from '#test/kit/traffic/real-stacks.ts';
 import type { LabPacket } from '#test/lab/packet.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
@@ -118,3 +119,17 @@ test.each<[string, string, number[], [number, number]]>([
   const found = await actionsOf({ count: 600 }, overTls(...replies), messages(6, 15, sizes));
   expect(found).toEqual([action]);
 });
+
+test.each<[string, number[], string[]]>([
+  ['a response', [200], []],
+  ['tickets and a response', [287, 287, 200], []],
+  ['only tickets', [287, 287], ['rate_limit']],
+])(
+  'unanswered messages to a server that sends %s, and then keep-alives',
+  async (_, replies, actions) => {
+    const setting = { count: 60, rewrite: probing(['server'], 1, 15) };
+    expect(await actionsOf(setting, overTls(...replies), messages(14, 20, [43, 43]))).toEqual(
+      actions,
+    );
+  },
+);
