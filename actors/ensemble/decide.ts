@@ -317,7 +317,7 @@ const decideSubject = (
     const { isRecorded } = batch;
     const sighting = { subject: about, vote: decided, severity, ofOthers, vectors, isRecorded };
     const isAlone = (): boolean => isSoleScanner(batch, row);
-    const incident = sight(config, deciding.incidents, { ...sighting, clockMs, isAlone });
+    const incident = sight(config, deciding.incidents, { ...sighting, reasons, clockMs, isAlone });
     if (incident === undefined) continue;
     const told = withReasons(decided, recall, keys, row, heard);
     const facts =

@@ -7,7 +7,7 @@ import { addName, onlyName, soleName } from './names.ts';
 import { ENGINES, type Engine } from './protocol.ts';
 import type { RateLimit } from './rate-limits.ts';
 import { isProven, type Subject } from './subjects.ts';
-import { ACCUSES_FROM, type Vote } from './vote.ts';
+import { ACCUSES_FROM, type Reason, statisticOf, type Vote } from './vote.ts';
 
 export type Sighting = {
   readonly subject: Subject;
@@ -15,6 +15,8 @@ export type Sighting = {
   readonly severity: number;
   /** Engines whose opinion was recalled from other sources' traffic to the same target. */
   readonly ofOthers?: readonly Engine[];
+  /** The limits of rules that the subject has passed. */
+  readonly reasons?: readonly Reason[];
   /** The vectors of a flood, as far as the sighting shows them. */
   readonly vectors?: readonly AttackVector[];
   /** Whether no other source searches the target. That takes a pass over the batch, so it is asked only during a flood. */
@@ -44,6 +46,8 @@ export type Incident = {
   readonly hasConnections?: boolean;
   /** Password guessing is only presumed, for example from flow sizes. */
   isPresumed?: boolean;
+  /** In its windows, the rules have counted only stalled or idle connections, and no flood. */
+  isOnlySlow?: boolean;
   /** By source, the engines that have accused it. */
   readonly accusers: Map<string, Set<Engine>>;
   readonly sources: Map<string, number>;
@@ -166,6 +170,16 @@ const addPorts = (incident: Incident, { protocol, ports }: Subject): void => {
   for (const port of ports) if (known.size < PORTS_MAX) known.add(port);
 };
 
+const SLOW_STATISTICS: ReadonlySet<string> = new Set([
+  ...['stalls', 'splitStalls', 'slowRequests'],
+  ...['heldConnections', 'splitHeldConnections'],
+]);
+
+const addPace = (incident: Incident, { reasons = [] }: Sighting): void => {
+  if (reasons.length === 0 || incident.isOnlySlow === false) return;
+  incident.isOnlySlow = reasons.every((reason) => SLOW_STATISTICS.has(statisticOf(reason)));
+};
+
 export const add = (incident: Incident, sighting: Sighting): void => {
   const { subject, vote, severity } = sighting;
   incident.firstMs = Math.min(incident.firstMs, subject.firstMs);
@@ -179,6 +193,7 @@ export const add = (incident: Incident, sighting: Sighting): void => {
   } else {
     incident.windowSightings += 1;
     addWindow(incident.counted, subject);
+    addPace(incident, sighting);
   }
   addName(incident.sources, subject.source);
   // A report can name only the sources that are kept, so no state is stored for the others.

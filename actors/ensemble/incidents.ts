@@ -113,6 +113,8 @@ export const isFlooding = (
   [subject.target, '*'].some((target) => {
     const flood = peek(open, `dos|${subject.source}>${target}`);
     if (flood === undefined || !accusersOf(flood, '').includes('rules')) return false;
+    // A few dozen stalled connections say nothing about the other flows of their address.
+    if (flood.isOnlySlow === true) return false;
     return subject.firstMs > flood.toldMs && gapMs(flood, subject) <= config.coolDownS * 1000;
   });
 
