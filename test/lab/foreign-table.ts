@@ -2,7 +2,7 @@
  * Builds a flow table as the original CICFlowMeter would, with the bugs that Engelen, Rimmer and
  * Joosen found (IEEE SPW 2021): Ethernet padding counts as payload; the first FIN ends a flow, so
  * the rest becomes a new flow; the first packet counts twice in the lengths; flag counts stop at 1;
- * ratios are rounded down. Timestamps have no seconds, as in the published tables.
+ * ratios are rounded down. By default timestamps have no seconds, as in the published tables.
  */
 import { crc32 } from 'node:zlib';
 import { config } from '#actors/features/config.ts';
@@ -63,7 +63,11 @@ const FLAG_COUNTS = [
 /** CICFlowMeter counts PSH and URG only in a flow's first packet, a SYN, which has neither. */
 const FIRST_ONLY = [F.fwd_psh_flags, F.bwd_psh_flags, F.fwd_urg_flags, F.bwd_urg_flags];
 
-const distort = (batch: FlowBatch, firstBytes: ReadonlyMap<string, number>): FlowBatch => {
+const distort = (
+  batch: FlowBatch,
+  firstBytes: ReadonlyMap<string, number>,
+  tickUs: number,
+): FlowBatch => {
   const view = recordsOf(batch.columns);
   for (let row = 0; row < batch.count; row += 1) {
     const vector = vectorAt(batch.vectors, row);
@@ -77,15 +81,18 @@ const distort = (batch: FlowBatch, firstBytes: ReadonlyMap<string, number>): Flo
     for (const flag of FIRST_ONLY) vector[flag] = 0;
     for (const flag of FLAG_COUNTS) vector[flag] = Math.min(1, at(flag));
     const firstUs = FLOW.get.firstUs(view, row);
-    FLOW.set.firstUs(view, row, firstUs - (firstUs % MINUTE_US));
+    FLOW.set.firstUs(view, row, firstUs - (firstUs % tickUs));
     FLOW.set.handshake(view, row, at(F.syn_flag_cnt) > 0 ? 1 : 0);
     FLOW.set.closeReason(view, row, CLOSE_REASONS.indexOf('row'));
   }
   return batch;
 };
 
-/** Returns batches of rows in the format of the flow table reader. */
-export const foreignTable = (packets: readonly LabPacket[]): readonly FlowBatch[] => {
+/** Returns batches of rows in the format of the flow table reader. Times are rounded down to `tickUs`. */
+export const foreignTable = (
+  packets: readonly LabPacket[],
+  tickUs = MINUTE_US,
+): readonly FlowBatch[] => {
   const meter = createMeter(config.parse({ flowsMax: 1 << 18 }));
   const batches: FlowBatch[] = [];
   const parts = Map.groupBy(splitAtFin(packets), ([, part]) => part);
@@ -107,7 +114,7 @@ export const foreignTable = (packets: readonly LabPacket[]): readonly FlowBatch[
     meter.flush();
     batches.push(...meter.take(true));
   }
-  return batches.map((batch) => distort(batch, firstBytes));
+  return batches.map((batch) => distort(batch, firstBytes, tickUs));
 };
 
 /** With `hashed`, only flows with a FIN are written as they end. The rest follow in no order, as when CICFlowMeter empties its table. */
