@@ -214,6 +214,31 @@ export const advanceToTold = (windows: Windows, columns: DataView, row: number):
   return advance(windows, lastUs + (delayS ?? 0) * 1e6);
 };
 
+/** CICFlowMeter writes a flow when it ends or times out, which is minutes after the time of its row. */
+const ROW_DELAY_MAX_S = 300;
+
+/**
+ * Moves the clock to a row of a table, as `advance` does. The late rows of a pipe are its long connections. They are not counted, but
+ * they still show who is whose client. Otherwise only a host's short, failed flows would be known.
+ */
+const advanceToRow = (
+  windows: Windows,
+  columns: DataView,
+  row: number,
+  vectors: Float32Array,
+  facts: Facts,
+): boolean => {
+  const firstUs = FLOW.get.firstUs(columns, row);
+  const isRecent = firstUs > 0 && windows.second - firstUs / 1e6 <= ROW_DELAY_MAX_S;
+  if (advance(windows, firstUs, isRecent)) return true;
+  if (!isRecent) return false;
+  const { segment, connections } = windows;
+  segment.second = windows.second;
+  readFlow(segment, connections.turn, columns, row, vectors, facts);
+  noteEnds(windows, columns, connections.turn, facts);
+  return false;
+};
+
 /** Adds row `row` of `columns` (FLOW records) and its vector. */
 export const observeFlow = (
   windows: Windows,
@@ -225,7 +250,10 @@ export const observeFlow = (
   const timeUs = facts.isExported ? FLOW.get.lastUs(columns, row) : FLOW.get.firstUs(columns, row);
   windows.isOfFlows = true;
   if (windows.isInMinutes && timeUs % MINUTE_US !== 0) windows.isInMinutes = false;
-  if (!(facts.isExported ? advanceToTold(windows, columns, row) : advance(windows, timeUs))) return;
+  const isInTime = facts.isExported
+    ? advanceToTold(windows, columns, row)
+    : advanceToRow(windows, columns, row, vectors, facts);
+  if (!isInTime) return;
   const { segment: p, moment } = windows;
   const { turn } = windows.connections;
   p.second = moment.second;

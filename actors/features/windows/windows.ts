@@ -306,7 +306,7 @@ export const setBack = (windows: Windows, second: number, isSameNetwork: boolean
  * Moves the clock to capture time `timeUs`. A slightly reordered packet counts in its own second. A single late packet is dropped
  * (false). A run of late packets starts a new, empty timeline, as with the next file or a merged capture.
  */
-export const advance = (windows: Windows, timeUs: number): boolean => {
+export const advance = (windows: Windows, timeUs: number, isSameNetwork = false): boolean => {
   const second = Math.floor(timeUs / 1e6);
   windows.moment.timeUs = timeUs;
   windows.moment.second = second;
@@ -333,7 +333,7 @@ export const advance = (windows: Windows, timeUs: number): boolean => {
     windows.late += 1;
     return false;
   }
-  setBack(windows, second, windows.isOfInterface);
+  setBack(windows, second, isSameNetwork || windows.isOfInterface);
   return true;
 };
 

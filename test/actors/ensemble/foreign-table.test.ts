@@ -108,3 +108,12 @@ test('a host that loses contact with its SSH servers is no worm', async () => {
   const { packets } = make(scenarioNamed('lookalikes'), 'development', 10);
   expect(await threatsIn(packets)).toEqual([]);
 });
+
+test.each([3, 7])(
+  'in a pipe, late rows still show who is whose client (variant %i)',
+  async (variant) => {
+    const { packets } = make(scenarioNamed('coffee-break'), 'development', variant);
+    const steps = stepsOfText(textOf(foreignTable(packets), 'ended'), true);
+    expect((await judge(steps, { ml: false })).incidents).toEqual([]);
+  },
+);
