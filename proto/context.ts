@@ -21,7 +21,7 @@ export const CONTEXT = {
   proxy: 0x40,
   /** The flow comes from a log, which records only finished connections. Open ones between the same hosts are unknown. */
   logged: 0x80,
-  /** The exporter reports no TCP flags, so the flags in the vector are inferred from packet sizes. */
+  /** The exporter reports no TCP flags, so the flags in the vector are inferred from packet sizes. In a table, only the handshake is. */
   presumedFlags: 0x100,
   /** The exporter reported the flow minutes after its end, and has not yet reported open connections between its hosts. */
   toldLate: 0x200,

@@ -2,7 +2,7 @@
  * The facts of a finished flow, for sources without packets. They are also expressed as a segment from the initiator and its effect
  * on the conversation, so that the exemptions for packets apply to flows too.
  */
-import { hidesOpenConnections, isOfLog } from '#proto/context.ts';
+import { hasPresumedFlags, hidesOpenConnections, isOfLog } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { PADDING_BYTES } from '#proto/features.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto/flow-batch.ts';
@@ -144,6 +144,10 @@ const engagedOfRow = (at: (feature: number) => number, talked: boolean): number 
   return isClosed ? EMPTY_ENGAGED : 0;
 };
 
+/** A table's presumed handshakes leave out its empty connections, so the windows count all of them as `engaged` instead. */
+const isPresumedRow = (columns: DataView, row: number): boolean =>
+  hasPresumedFlags(columns, row) && (FLOW.get.marks(columns, row) & FLOW_MARK.exported) === 0;
+
 /** Row `row` of `columns` (FLOW records), with its vector. */
 export const factsOf = (columns: DataView, row: number, vectors: Float32Array): Facts => {
   const at = (index: number): number => vectors[row * FEATURE_COUNT + index] ?? 0;
@@ -205,7 +209,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     synAck,
     rst: backward > 0 ? known(at(F.rst_flag_cnt)) : 0,
     talked,
-    engaged: isExported ? Number(talked) : engagedOfRow(at, talked),
+    engaged: isExported ? Number(talked) : engagedOfRow(at, talked || isPresumedRow(columns, row)),
     isUncountedSession: isUncounted && hasClientData(at) && hasServerData(at),
     isAccepted: backBytes > 0 || at(F.fin_flag_cnt) > 1,
     isConnection:
@@ -248,7 +252,8 @@ export const readFlow = (
   clearTurn(turn);
   turn.fromInitiator = true;
   turn.attempt = facts.failed && (p.echoRequest || !isIcmp(p.protocol));
-  turn.completed = turn.closed = flowHandshake(columns, row) === 'complete';
+  turn.completed = turn.closed =
+    flowHandshake(columns, row) === 'complete' && !isPresumedRow(columns, row);
   const hasEcho = (p.protocol === UDP || isIcmp(p.protocol)) && vectors[from + F.tot_bwd_pkts]! > 0;
   turn.answered = turn.completed || hasEcho;
   turn.engaged = facts.isHalf;

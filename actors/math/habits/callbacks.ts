@@ -200,9 +200,12 @@ const isPartOfPolling = (
   return rhythm !== undefined && rhythm.share <= TIMER_SPREAD_MAX;
 };
 
-/** Connections within a second count as one call, which gives any steady stream of them a rhythm of little more than a second. */
-const isStream = ({ between = 0 }: Series, gapS: number): boolean =>
-  gapS < 3 * SAME_CALL_S && between > BETWEEN_MAX;
+/**
+ * Connections within a second count as one call, which gives any steady stream of them a rhythm of little more than a second. A table
+ * in whole seconds cannot show the connections between the calls.
+ */
+const isStream = ({ between = 0, atS }: Series, gapS: number, { isInOrder }: Contact): boolean =>
+  gapS < 3 * SAME_CALL_S && (between > BETWEEN_MAX || (!isInOrder && atS.every(Number.isInteger)));
 
 /** The spread of the message sizes; undefined unless the messages are small and nearly constant. */
 const smallTalkOf = ({ upBytes, downBytes }: Series): number | undefined => {
@@ -356,7 +359,7 @@ export const listen = (
   if (sizeSpread === undefined) return undefined;
   if (plain === undefined && sizeSpread > HIDDEN_SIZE_SPREAD_MAX) return undefined;
   const isStranger = (contact.clues & (CLUE.lone | CLUE.numbered)) !== 0;
-  if (!isStranger && isStream(series, gapS)) return undefined;
+  if (!isStranger && isStream(series, gapS, contact)) return undefined;
   if (!isStranger && plain === undefined) {
     if (series.polledS !== undefined && series.polledS >= series.atS[0]!) return undefined;
     if (isPartOfPolling(callbacks.series, series, contact)) {

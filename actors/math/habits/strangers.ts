@@ -4,6 +4,7 @@
  */
 
 import { hex } from '#proto/bytes.ts';
+import { hasPresumedFlags } from '#proto/context.ts';
 import { PADDING_BYTES } from '#proto/features.ts';
 import { CLOSE_REASONS, F, FEATURE_COUNT, FLOW, flowHandshake } from '#proto/flow-batch.ts';
 import { type Lru, peek, touch } from '#proto/lru.ts';
@@ -24,10 +25,10 @@ const WITHIN_S = 600;
 export const STRANGE_NETWORKS = 16;
 const { get, address } = FLOW;
 
-/** Some tables prove no handshake, so their rows never become contacts. The server's data still shows that it was reached. */
+/** Some tables prove no handshake, so their rows may not become contacts. The server's data still shows that it was reached. */
 const isReachedInTable = (view: DataView, row: number, vectors: Float32Array): boolean =>
   CLOSE_REASONS[get.closeReason(view, row)] === 'row' &&
-  flowHandshake(view, row) === 'syn' &&
+  (flowHandshake(view, row) === 'syn' || hasPresumedFlags(view, row)) &&
   vectors[row * FEATURE_COUNT + F.totlen_bwd_pkts]! >
     PADDING_BYTES * vectors[row * FEATURE_COUNT + F.tot_bwd_pkts]!;
 

@@ -1,4 +1,5 @@
 /** Converts rows of text cells from any source to vectors and FLOW records. Labels are kept apart, never in a vector. */
+import { CONTEXT } from '#proto/context.ts';
 import {
   CLOSE_REASONS,
   F,
@@ -13,6 +14,7 @@ import { YEAR_US } from '../stray-times.ts';
 import { addressWriter, hasAll } from './cells.ts';
 import type { Columns } from './columns.ts';
 import { numberOf } from './numbers.ts';
+import { presumeConnection } from './original-meter.ts';
 import type { PlainLines } from './plain.ts';
 import { correctPythonPort, IPV4_ETHERTYPE } from './python-port.ts';
 import { ITS_OWN_NOTATION, type Notation } from './survey.ts';
@@ -181,7 +183,7 @@ const putSides = (
 
 const OF_A_ROW = CLOSE_REASONS.indexOf('row');
 
-const putColumns = (view: DataView, row: number, v: Float32Array): void => {
+const putColumns = (view: DataView, row: number, v: Float32Array, isPresumed: boolean): void => {
   const payload = at(v, F.totlen_fwd_pkts) + at(v, F.totlen_bwd_pkts);
   const headers = at(v, F.fwd_header_len) + at(v, F.bwd_header_len);
   FLOW.set.lastUs(view, row, FLOW.get.firstUs(view, row) + Math.max(0, at(v, F.flow_duration)));
@@ -192,7 +194,8 @@ const putColumns = (view: DataView, row: number, v: Float32Array): void => {
   FLOW.set.sourcePort(view, row, at(v, F.src_port));
   FLOW.set.destinationPort(view, row, at(v, F.dst_port));
   FLOW.set.protocol(view, row, at(v, F.protocol));
-  FLOW.set.handshake(view, row, HANDSHAKES.indexOf(handshakeOf(v)));
+  FLOW.set.handshake(view, row, HANDSHAKES.indexOf(isPresumed ? 'complete' : handshakeOf(v)));
+  if (isPresumed) FLOW.set.context(view, row, CONTEXT.presumedFlags);
   FLOW.set.closeReason(view, row, OF_A_ROW);
 };
 
@@ -225,8 +228,9 @@ const putRow = (
     putSides(cells, columns, notation, made, writer, place.number);
   if (fault !== undefined) return fault;
   correctPythonPort(vector, notation.unit);
+  const isPresumed = presumeConnection(vector);
   writer.vectors.set(vector, row * FEATURE_COUNT);
-  putColumns(writer.view, row, vector);
+  putColumns(writer.view, row, vector, isPresumed);
   FLOW.set.originNumber(writer.view, row, place.number);
   FLOW.set.fileIndex(writer.view, row, place.fileIndex);
   if (columns.label !== -1) {

@@ -117,3 +117,36 @@ test.each([3, 7])(
     expect((await judge(steps, { ml: false })).incidents).toEqual([]);
   },
 );
+
+/** The incidents in a table whose times have seconds. */
+const verdictsOn = async (packets: readonly LabPacket[]): Promise<string[]> => {
+  const steps = stepsOfText(textOf(foreignTable(packets, 1e6), 'ended'));
+  const { incidents } = await judge(steps, { ml: false });
+  return [...new Set(incidents.map(({ threat, action }) => `${threat} ${action}`))];
+};
+
+test('requests in pieces are slow requests, and whole ones to a server that hangs are not', async () => {
+  const asking = (...sizes: number[]): LabPacket[] =>
+    sessions(
+      100,
+      1,
+      80,
+      ...sizes.flatMap((bytes): Sent[] => [
+        ['client', ack, bytes],
+        ['server', ack],
+      ]),
+    ).map((one) => (one.flags === (fin | ack) ? { ...one, timeUs: one.timeUs + 20e6 } : one));
+  expect(await verdictsOn(asking(200, 8, 8))).toEqual(['dos rate_limit']);
+  expect(await verdictsOn(asking(200))).toEqual([]);
+  expect(await verdictsOn(asking(1_460, 200))).toEqual([]);
+});
+
+test('callbacks show in whole seconds, and a stream of connections is none', async () => {
+  const { packets } = make(scenarioNamed('callbacks'), 'development', 1);
+  expect(await verdictsOn(packets)).toEqual(['malware_c2 rate_limit']);
+  const moved = (address: Uint8Array): Uint8Array =>
+    address[0] === 198 ? Uint8Array.of(10, 0, 0, 5) : Uint8Array.of(81, 2, 3, 4);
+  const stream = sessions(200, 1, 443, ['client', ack, 300], ['server', ack, 500]);
+  const outbound = stream.map((one) => ({ ...one, from: moved(one.from), to: moved(one.to) }));
+  expect(await verdictsOn(outbound)).toEqual([]);
+});

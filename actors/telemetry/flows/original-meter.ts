@@ -1,0 +1,39 @@
+/**
+ * Recognises connections in the rows of the original CICFlowMeter. It counts no flag twice, so its flags show no handshake, and it
+ * takes the padding of short Ethernet frames for payload.
+ */
+import { PADDING_BYTES } from '#proto/features.ts';
+import { F } from '#proto/flow-batch.ts';
+
+const TCP = 6;
+/** A segment of this size may be full, so that the next one continues the same message. */
+const FULL_BYTES_MIN = 1_200;
+
+/** The meter counts a forward PSH only in the first packet, where it means that the flow began in midstream. */
+const isAnsweredStart = (v: Float32Array): boolean =>
+  v[F.protocol] === TCP &&
+  v[F.syn_flag_cnt] === 1 &&
+  v[F.ack_flag_cnt]! <= 1 &&
+  v[F.fwd_psh_flags] === 0 &&
+  v[F.tot_fwd_pkts]! > 2 &&
+  v[F.tot_bwd_pkts]! > 1;
+
+/** The client of a server that hangs sends one request and waits. */
+const sendsInPieces = (v: Float32Array): boolean => {
+  const [largest, others] = [v[F.fwd_pkt_len_max]!, v[F.fwd_act_data_pkts]! - 1];
+  const restBytes = v[F.totlen_fwd_pkts]! - largest;
+  return largest < FULL_BYTES_MIN && others > 0 && restBytes > PADDING_BYTES * others;
+};
+
+/**
+ * Returns whether the sizes of such a row show a connection. If its server sent only padding, that is taken out of the total, so that
+ * the rule for slow requests sees no response.
+ */
+export const presumeConnection = (v: Float32Array): boolean => {
+  if (!isAnsweredStart(v) || v[F.fwd_pkt_len_max]! <= PADDING_BYTES) return false;
+  if (v[F.bwd_pkt_len_max]! > PADDING_BYTES) return true;
+  const isSilent = v[F.totlen_bwd_pkts] === 0 || v[F.bwd_pkt_len_max] === PADDING_BYTES;
+  if (!isSilent || !sendsInPieces(v)) return false;
+  v[F.totlen_bwd_pkts] = 0;
+  return true;
+};
