@@ -98,9 +98,11 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
     plus(host, C.authSessions, verdict.failedLogins);
     host.authPort = destinationPort;
   }
-  if (verdict.requests > 0) countPresumedRequests(windows, host, verdict.requests, facts);
+  // A table's single requests are not counted, so a server would seem to get too few for its connections.
+  const hasRequests = verdict.requests > 0 && (facts.isExported || host.side === 'source');
+  if (hasRequests) countPresumedRequests(windows, host, verdict.requests, facts);
   // Shares are fractions, so their floating-point sum depends on the order of addition.
-  if (facts.isExported || facts.engaged % 1 !== 0) settle(host);
+  if (facts.isExported || hasRequests || facts.engaged % 1 !== 0) settle(host);
   const length = packets > 0 ? (facts.bytes / packets) >>> 6 : 0;
   weigh(host.numbers, host.at, LENGTH_CLASSES, Math.min(HISTOGRAM_BINS - 1, length));
   countPorts(host, sourcePort, destinationPort, protocol, second);

@@ -150,3 +150,16 @@ test('callbacks show in whole seconds, and a stream of connections is none', asy
   const outbound = stream.map((one) => ({ ...one, from: moved(one.from), to: moved(one.to) }));
   expect(await verdictsOn(outbound)).toEqual([]);
 });
+
+test('many requests on few connections are a flood, and padded acknowledgements are no requests', async () => {
+  const exchanging = (bytes: number): LabPacket[] => {
+    const turns = Array.from({ length: 1_000 }, (): Sent[] => [
+      ['client', ack, bytes],
+      ['server', ack, 100],
+    ]);
+    return sessions(40, 1, 80, ['client', ack, 200], ...turns.flat());
+  };
+  expect(await verdictsOn(exchanging(100))).toEqual(['dos rate_limit']);
+  expect(await threatsIn(exchanging(100))).toEqual(['dos']);
+  expect(await verdictsOn(exchanging(0))).toEqual([]);
+});
