@@ -58,6 +58,8 @@ export type Facts = {
   readonly isRest: boolean;
   /** Segments that belong to no connection. They are ignored if their hosts are known peers. */
   readonly strays: number;
+  /** A table's TCP row of several packets that are no strays. Later rows of its hosts may be pieces of the same connection. */
+  readonly mayGoOn: boolean;
   readonly failed: boolean;
   /** There was no response, and the exporter would have reported one. */
   readonly isUnanswered: boolean;
@@ -83,6 +85,23 @@ const straysOf = (at: (feature: number) => number, perSecond: number): number =>
   if (ack === 0) return syn === 0 ? perSecond : 0;
   return ack > 0 && forward <= SEGMENT_REPEATS_MAX ? perSecond : 0;
 };
+
+/**
+ * Tools that write tables split connections at a FIN or a timeout, so the last segments of either side are rows of their own. Only rows
+ * without a FIN count. Some tools write no flags at all.
+ */
+const straysOfRow = (at: (feature: number) => number, perSecond: number): number => {
+  if (at(F.syn_flag_cnt) + at(F.fin_flag_cnt) > 0) return 0;
+  if (at(F.ack_flag_cnt) + at(F.rst_flag_cnt) === 0) return 0;
+  const isPadded = at(F.totlen_bwd_pkts) === PADDING_BYTES * at(F.tot_bwd_pkts);
+  return straysOf((one) => (isPadded && one === F.totlen_bwd_pkts ? 0 : at(one)), perSecond);
+};
+
+/** A reset, a SYN-ACK, and data for a connection that the receiver has forgotten are not probes. */
+const mayBeProbe = (at: (feature: number) => number): boolean =>
+  at(F.totlen_fwd_pkts) === 0 &&
+  at(F.syn_flag_cnt) === 0 &&
+  (at(F.tot_bwd_pkts) > 0 || !(at(F.rst_flag_cnt) > 0));
 
 /** The longest span over which floods are counted. */
 const RECENT_S = 10;
@@ -159,8 +178,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const seconds = secondsOf(at, marks);
   const perSecond = Math.ceil(forward / seconds);
   const share = isExported ? 1 / seconds : 1;
-  // Tools that write flow tables split connections into pieces, many of which would look like strays.
-  const strays = isTcp && isExported ? straysOf(at, perSecond) : 0;
+  const strays = isTcp ? (isExported ? straysOf : straysOfRow)(at, perSecond) : 0;
   const complete = flowHandshake(columns, row) === 'complete';
   const begun = at(F.syn_flag_cnt) > 0 && strays === 0;
   // In a one-way flow, a client that sent no ACK has failed, and a client that sent one has a connection.
@@ -182,9 +200,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const isMade = complete || isUncounted || (synAck && at(F.ack_flag_cnt) > 1 && mayBeHandshake);
   const isBare = backBytes === 0 || (!isExported && backBytes === PADDING_BYTES * backward);
   const refused = isTcp && isReset && isBare && foreBytes === 0;
-  // A reset, a SYN-ACK, and data for a connection that the receiver has forgotten are not probes.
-  const isProbe =
-    strays > 0 && foreBytes === 0 && at(F.syn_flag_cnt) === 0 && (backward > 0 || !isReset);
+  const isProbe = isExported && strays > 0 && mayBeProbe(at);
   // A SYN flood from one port is a single flow, with more SYNs than any stack retransmits.
   const mayBeSyns = isExported || at(F.syn_flag_cnt) > SEGMENT_REPEATS_MAX;
   const syns =
@@ -204,6 +220,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     isOpenUntold: hidesOpenConnections(columns, row),
     isHalf,
     strays,
+    mayGoOn: isTcp && !isExported && strays === 0 && forward > 1,
     novelty,
     syn: begun && !wentOn ? syns * novelty : 0,
     synAck,

@@ -16,6 +16,8 @@ export type Gaps = {
   endSecond: number;
   /** The first second after the newest silence that was longer than a routine may pause. */
   steadySecond: number;
+  /** The time of a table has gone back, so the start of a connection may be in rows that are forgotten or yet to come. */
+  isOutOfOrder: boolean;
 };
 
 type Watched = Known & {
@@ -26,7 +28,13 @@ type Watched = Known & {
   readonly isOfInterface: boolean;
 };
 
-export const newGaps = (): Gaps => ({ heardS: 0, lullS: 0, endSecond: 0, steadySecond: 0 });
+export const newGaps = (): Gaps => ({
+  heardS: 0,
+  lullS: 0,
+  endSecond: 0,
+  steadySecond: 0,
+  isOutOfOrder: false,
+});
 
 /** Before that, it is unknown how quiet the network is. */
 const HEARD_MIN_S = 20;

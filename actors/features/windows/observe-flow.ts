@@ -6,7 +6,7 @@ import { hasPresumedFlags, isOfLog } from '#proto/context.ts';
 import { FLOW, type WindowSide } from '#proto/flow-batch.ts';
 import { isIcmp } from '#proto/ip.ts';
 import { delayOf, LATE_MAX_S } from '#proto/late-flows.ts';
-import { RETRY_WEIGHT } from './acquaintances.ts';
+import { acquaint, areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
 import { countBot } from './bots.ts';
 import { C, FINE_BUCKETS, plus, settle } from './counters.ts';
 import { countDealing, countPorts, weighFlood } from './dealings.ts';
@@ -40,7 +40,7 @@ import { followRoutine } from './routines.ts';
 import { isSought, noteSearch } from './searches.ts';
 import type { Segment } from './segment.ts';
 import { noteUnanswered } from './shared-address.ts';
-import { HISTOGRAM_BINS, weigh } from './sketch.ts';
+import { HISTOGRAM_BINS, mix, pairOfEquals, weigh } from './sketch.ts';
 import { followStun } from './stun-servers.ts';
 import type { Turn } from './turn.ts';
 import { weighFlow } from './unanswered-flows.ts';
@@ -133,11 +133,21 @@ export const countPeer = (
   if (place >= 0) notePeer(host, place, columns, peerAt);
 };
 
+/** Replaces the hash of a port to mean that a table has a TCP row of these hosts, whose last segments may follow as further rows. */
+const IN_TABLE = mix(2 ** 23);
+
+const hostsOf = (p: Segment): number => pairOfEquals(p.sourceHash, p.destinationHash);
+
+const mayBePiece = ({ gaps, services, segment, second }: Windows): boolean =>
+  gaps.isOutOfOrder || areAcquainted(services, hostsOf(segment), IN_TABLE, second);
+
 /** Records the relations between the flow's hosts. */
 const noteEnds = (windows: Windows, columns: DataView, turn: Turn, facts: Facts): void => {
   const { destinationHash, destinationPort, protocol } = windows.segment;
   noteService(windows, columns, turn, destinationHash, destinationPort);
   if (protocol === UDP) noteFileWish(windows);
+  if (facts.mayGoOn && !facts.isConnection)
+    acquaint(windows.services, hostsOf(windows.segment), IN_TABLE, windows.second);
   if (!facts.isConnection) return;
   noteTransfer(windows, turn);
   noteConnection(windows, columns, turn.completed);
@@ -150,6 +160,7 @@ const unaskedIn = (windows: Windows, columns: DataView, turn: Turn, facts: Facts
   if (isIcmp(protocol)) return pingsIn(windows.segment, columns, turn, facts);
   if (protocol !== TCP) return weighFlow(windows, columns, turn, facts);
   if (facts.strays === 0) return 0;
+  if (!facts.isExported && mayBePiece(windows)) return 0;
   // The last segments of a connection often arrive after the exporter has reported the rest.
   if (!areKnownPeers(windows)) return facts.strays;
   turn.attempt = false;
@@ -232,10 +243,12 @@ const advanceToRow = (
 ): boolean => {
   const firstUs = FLOW.get.firstUs(columns, row);
   const isRecent = firstUs > 0 && windows.second - firstUs / 1e6 <= ROW_DELAY_MAX_S;
-  if (advance(windows, firstUs, isRecent)) return true;
-  if (!isRecent) return false;
+  const { second } = windows;
+  const isInTime = advance(windows, firstUs, isRecent);
+  if (windows.second < second) windows.gaps.isOutOfOrder = true;
+  if (isInTime || !isRecent) return isInTime;
   const { segment, connections } = windows;
-  segment.second = windows.second;
+  segment.second = second;
   readFlow(segment, connections.turn, columns, row, vectors, facts);
   noteEnds(windows, columns, connections.turn, facts);
   return false;

@@ -163,3 +163,29 @@ test('many requests on few connections are a flood, and padded acknowledgements 
   expect(await threatsIn(exchanging(100))).toEqual(['dos']);
   expect(await verdictsOn(exchanging(0))).toEqual([]);
 });
+
+test('ACKs of strangers are a flood, and the last ACKs of connections are not', async () => {
+  const acks = syns(15_000, 200, () => 5432)
+    .slice(0, 1_000)
+    .map((one) => ({ ...one, flags: ack }));
+  expect(await verdictsOn(acks)).toEqual(['ddos rate_limit']);
+  // The sensor sees only the clients' side of these connections.
+  const closing = acks.flatMap((one) =>
+    [...Array(20).fill(ack), fin | ack, ack].map((flags, k) => ({
+      ...one,
+      flags,
+      timeUs: one.timeUs + k,
+    })),
+  );
+  expect(await verdictsOn(closing)).toEqual([]);
+});
+
+test('in a pipe, last ACKs that are written long after their connections are no flood', async () => {
+  const firsts = syns(15_000, 200, () => 5432).slice(0, 1_000);
+  const packets = firsts.flatMap((one) =>
+    [ack, fin | ack, ack].map((flags, k) => ({ ...one, flags, timeUs: one.timeUs + k })),
+  );
+  const later = { ...firsts[0]!, toPort: 25, timeUs: firsts[0]!.timeUs + 600e6 };
+  const steps = stepsOfText(textOf(foreignTable([...packets, later], 1e6), 'ended'), true);
+  expect((await judge(steps, { ml: false })).incidents).toEqual([]);
+});
