@@ -145,7 +145,7 @@ test('callbacks show in whole seconds, and a stream of connections is none', asy
   const { packets } = make(scenarioNamed('callbacks'), 'development', 1);
   expect(await verdictsOn(packets)).toEqual(['malware_c2 rate_limit']);
   const moved = (address: Uint8Array): Uint8Array =>
-    address[0] === 198 ? Uint8Array.of(10, 0, 0, 5) : Uint8Array.of(81, 2, 3, 4);
+    Uint8Array.of(...Array(10).fill(0), 255, 255, address[0] === 198 ? 10 : 81, 2, 3, 4);
   const stream = sessions(200, 1, 443, ['client', ack, 300], ['server', ack, 500]);
   const outbound = stream.map((one) => ({ ...one, from: moved(one.from), to: moved(one.to) }));
   expect(await verdictsOn(outbound)).toEqual([]);
