@@ -40,7 +40,10 @@ const databaseFault: Fault = (url) =>
 
 export const redisFault: Fault = (url) => {
   if (urlFault(url) !== undefined || hasStrayAt(url)) return INVALID;
-  const isNumber = /^\/?\d*$/.test(new URL(url).pathname);
+  const { protocol, pathname, search } = new URL(url);
+  if (protocol === 'redis:' && /[?&](?:sslrootcert|sslcert|sslkey)=/.test(search))
+    return 'the certificates are ignored and nothing is encrypted: begin the URL with rediss://';
+  const isNumber = /^\/?\d*$/.test(pathname);
   return isNumber ? undefined : 'only the number of a database may follow the port';
 };
 

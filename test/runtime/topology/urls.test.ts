@@ -41,6 +41,7 @@ test.for([
   ['ingest', 'redis://:hunter2@r:0', 'port'],
   ['feedback', 'redis://u:12/hunter2@r', 'percent-encode'],
   ['feedback', 'rediss://hunter2@r/db0', 'number of a database'],
+  ['ingest', 'redis://:hunter2@r?sslrootcert=/ca.pem', 'nothing is encrypted'],
   ['webhook', 'https://u:hunter2%@hooks/', 'percent-encode'],
   ['email', 'mail.example:587', 'without a scheme or a port'],
   ['syslog', 'udp://logs', 'without a scheme or a port'],
