@@ -1,7 +1,14 @@
 /** The broker and the database that `cluster` starts have process groups of their own, which no Ctrl-C reaches. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startDatabase } from '#actors/replica/cluster/services.ts';
@@ -111,5 +118,22 @@ test.for([
     });
     expect(await once(child, 'exit')).toEqual(end);
     await expect.poll(isRunning).toBe(false);
+  },
+);
+
+test.skipIf(!hasPostgres)(
+  `a database below a private folder starts, or root is told which folder keeps it out ${NEEDS_POSTGRES}`,
+  async () => {
+    const { folder } = placeOf('cluster/postgres/data/postmaster.pid');
+    const start = () =>
+      startDatabase(path.join(folder, 'cluster/postgres'), new AbortController().signal);
+    if (process.getuid?.() === 0) {
+      const error = expect.stringContaining(`who may not enter ${folder}: `);
+      expect(await start()).toEqual({ ok: false, error });
+      chmodSync(folder, 0o711);
+    }
+    const made = await start();
+    if (made.ok) await made.value.stop();
+    expect(made).toMatchObject({ ok: true });
   },
 );

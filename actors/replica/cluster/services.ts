@@ -1,5 +1,5 @@
 /** Starts a broker and a database for a cluster if none are given. They stop with the cluster. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   chownSync,
@@ -185,6 +185,13 @@ const answers = async (url: string): Promise<boolean> => {
   }
 };
 
+/** Returns the topmost folder on the path that the user may not enter. The kernel is asked, so that groups and ACLs count. */
+const closedOn = (folder: string, as: Owner): string | undefined => {
+  if (as.uid === undefined || folder === path.dirname(folder)) return undefined;
+  if (spawnSync('test', ['-x', folder], { ...as, cwd: '/' }).status !== 1) return undefined;
+  return closedOn(path.dirname(folder), as) ?? (existsSync(folder) ? folder : undefined);
+};
+
 const cluster = (bin: string, folder: string, as: Owner): void => {
   if (existsSync(versionFile(folder))) return;
   makeFolder(folder);
@@ -229,6 +236,13 @@ export const startDatabase = async (
   if (!found.ok) return found;
   const bin = found.value;
   const as = owner();
+  // The folders above the cluster's are not ours to open: `./data` may hold the keys of another node.
+  const closed = closedOn(path.dirname(path.dirname(folder)), as);
+  if (closed !== undefined) {
+    return err(
+      `root runs PostgreSQL as the user postgres, who may not enter ${closed}: use a folder such as --data /var/lib/cybermesh-cluster, or ${HINT}`,
+    );
+  }
   try {
     cluster(bin, folder, as);
   } catch (fault) {
