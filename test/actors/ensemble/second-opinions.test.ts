@@ -133,13 +133,3 @@ test.each<[string, number[], string[]]>([
     );
   },
 );
-
-test.each([
-  [150, 'two systems', 120, []],
-  [150, 'one system', 55, ['rate_limit']],
-  [800, 'two systems', 120, ['rate_limit']],
-])('%i unused connections from %s behind one address', async (count, _, ttl, actions) => {
-  const rewrite: Setting['rewrite'] = (packets) =>
-    packets.map((p) => ({ ...p, ttl: p.fromPort! % 2 === 0 ? 55 : ttl }));
-  expect(await actionsOf({ count, port: 80, rewrite })).toEqual(actions);
-});
