@@ -6,7 +6,17 @@ import { WINDOW } from '#proto/flow-batch.ts';
 import { unasked } from '#proto/unsolicited.ts';
 import { serversOf } from '#proto/window.ts';
 import { topPeerIn } from './bystanders.ts';
-import { C, FINE, FINE_BUCKETS, plus, settle, sumOf } from './counters.ts';
+import {
+  C,
+  COARSE,
+  COARSE_BUCKETS,
+  COARSE_SECONDS,
+  FINE,
+  FINE_BUCKETS,
+  plus,
+  settle,
+  sumOf,
+} from './counters.ts';
 import type { Host } from './host.ts';
 import type { HostTable } from './host-table.ts';
 import { isWeb, type Turn } from './turn.ts';
@@ -97,7 +107,7 @@ export const isDown = (host: Host, second: number): boolean => {
 const isCoping = (host: Host, second: number): boolean => {
   const sum = sumsUpTo(host, second);
   const requests = sum(C.requests);
-  // Stalls are what the rule for slow requests counts, so at the server they are no second opinion on it.
+  // Stalls are what the rule for slow requests counts, so a server has the higher limit of `isTiedUp`.
   if (requests <= 0 || (host.side === 'source' && sum(C.stalls) >= STALLS_MAX)) return false;
   const served = sum(C.served);
   const ended = served + lostToOutage(host, second);
@@ -112,7 +122,16 @@ const isCoping = (host: Host, second: number): boolean => {
   );
 };
 
-/** No rule reports a flood by itself with fewer requests or connections in ten seconds, or fewer unsolicited packets in a window. */
+/** About the number of workers of a small web server. `math` flags an external client for as many slow requests. */
+const SLOTS = 140;
+
+/** Whether the stalled connections of the last minute can fill a server, however few requests it gets. */
+const isTiedUp = (server: Host, second: number): boolean => {
+  const to = Math.floor(second / COARSE_SECONDS);
+  return sumOf(server, COARSE, to - COARSE_BUCKETS + 1, to, C.stalls) >= SLOTS;
+};
+
+/** No rule reports a flood by itself with fewer requests in ten seconds, or fewer unsolicited packets in a window. */
 const FLOOD_MIN = { requests: 500, unasked: 30 } as const;
 
 /** Whether a server gets too little for a flood. A few dozen long connections are enough to raise the traffic of a quiet one. */
@@ -120,7 +139,7 @@ const isLightlyUsed = (server: Host, second: number, view: DataView, row: number
   if (unasked(view, row) >= FLOOD_MIN.unasked || WINDOW.get.tcpPackets(view, row) === 0)
     return false;
   const sum = sumsUpTo(server, second);
-  return Math.max(sum(C.requests), sum(C.handshakes)) < FLOOD_MIN.requests;
+  return sum(C.requests) < FLOOD_MIN.requests && sum(C.handshakes) < SLOTS;
 };
 
 /** A client that is this fast at one server for one second is a flood, however well its server copes. */
@@ -173,10 +192,8 @@ export const describeService = (windows: Known, host: Host, view: DataView, row:
   if (isOfFlows) return;
   if (host.side === 'destination') {
     const isUnharmed =
-      isLightlyUsed(host, second, view, row) ||
-      isCoping(host, second) ||
-      isTurningAway(host, second);
-    if (isUnharmed) WINDOW.set.variedAnswers(view, row, 1);
+      !isTiedUp(host, second) && (isLightlyUsed(host, second, view, row) || isCoping(host, second));
+    if (isUnharmed || isTurningAway(host, second)) WINDOW.set.variedAnswers(view, row, 1);
   } else if (WINDOW.get.payloadBytes(view, row) === 0) {
     if (isTurningAway(host, second)) WINDOW.set.variedAnswers(view, row, 1);
   } else if (WINDOW.get.repeats(view, row) > 0 && !settings.repeatsBySize) {

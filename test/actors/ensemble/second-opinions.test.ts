@@ -13,6 +13,7 @@ type Setting = {
   readonly port?: number;
   readonly gapUs?: number;
   readonly ml?: boolean;
+  readonly isInside?: boolean;
   /** The server has had visitors before, so `math` has a baseline for it. */
   readonly isKnown?: boolean;
   readonly rewrite?: (packets: readonly LabPacket[]) => readonly LabPacket[];
@@ -47,12 +48,13 @@ const visit = (scene: Scene): void => {
   }
 };
 
-/** The distinct policies for the connections of one external address. */
+/** The distinct policies for the connections of one address. */
 const actionsOf = async (setting: Setting, ...acts: readonly Act[]): Promise<string[]> => {
   const { count, port = 443, gapUs = 5e4, ml = false, isKnown, rewrite } = setting;
   const make = (scene: Scene): void => {
     if (isKnown) visit(scene);
-    const ends = { client: scene.outside(), server: scene.inside(5), port, tripUs: 9_000 };
+    const client = setting.isInside ? scene.inside(77) : scene.outside();
+    const ends = { client, server: scene.inside(5), port, tripUs: 9_000 };
     for (let n = 0; n < count; n += 1) {
       const atUs = scene.beganUs + n * gapUs;
       const line = talk(scene, { ...ends, clientPort: 20_000 + n, atUs });
@@ -76,6 +78,14 @@ test.each<[string, number, string, number, Act[]]>([
   '%s that raise the traffic of a quiet server: %i get a %s',
   async (_, count, action, port, acts) => {
     expect(await actionsOf({ count, port, isKnown: true }, ...acts)).toEqual([action]);
+  },
+);
+
+test.each([1e4, 1e5])(
+  'an internal client that stalls 400 requests, %i µs apart, is dropped',
+  async (gapUs) => {
+    const setting = { count: 400, port: 80, gapUs, isKnown: true, isInside: true };
+    expect(await actionsOf(setting, upload, messages(12, 5, [40, 90], 'a'))).toContain('drop');
   },
 );
 
