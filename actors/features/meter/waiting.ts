@@ -45,6 +45,8 @@ const REQUEST = {
   http: 0x2000,
   /** The initiator has sent a TLS record that may be a piece of a slow web request. */
   dripped: 0x4000,
+  /** The initiator's newest message is its TLS hello, which a server answers for an attacker too. */
+  hello: 0x8000,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
 const STALLING = REQUEST.unfinished | REQUEST.stalled | REQUEST.full | REQUEST.parting;
@@ -102,10 +104,12 @@ const heedRequest = (
   let state = withProtocol(slab[base + S.request]! & ~REQUEST.unfinished, view, at, bytes);
   const isNew = (state & REQUEST.pending) === 0;
   const isAfterPause = !isFirst && isLate(slab, base, timeUs);
+  if (isNew) state &= ~REQUEST.hello;
   if (isFirst && beginsRequest(view, at, bytes)) {
     state |= REQUEST.begun;
     const isOld = slab[base + S.syn] === 0;
-    if (isOld && view.getUint8(at + P.speech) === SPEECH.secret) state |= REQUEST.encrypted;
+    if (view.getUint8(at + P.speech) === SPEECH.secret)
+      state |= isOld ? REQUEST.encrypted : REQUEST.hello;
   }
   if (isNew || isAfterPause) slab[base + S.requestUs] = timeUs;
   if (isAfterPause) state |= isNew ? REQUEST.reused : REQUEST.added | blameOf(slab, base, bytes);
@@ -127,7 +131,7 @@ const heedResponse = (slab: Float64Array, base: number, pauseUs: number): void =
   const blame = (state & STALLING) === 0 ? REQUEST.waited : REQUEST.stalled;
   const isBlamed = isSlow || (state & REQUEST.parting) !== 0;
   const proof = (state & (REQUEST.reused | STALLING)) === REQUEST.reused ? REQUEST.conversed : 0;
-  const answered = isPending && (state & STALLING) === 0 ? REQUEST.answered : 0;
+  const answered = isPending && (state & (STALLING | REQUEST.hello)) === 0 ? REQUEST.answered : 0;
   slab[base + S.request] = (state & ~OF_NEWEST) | (isBlamed ? blame : 0) | proof | answered;
 };
 

@@ -119,6 +119,11 @@ test('the model does not get heartbeats over TLS dropped', async () => {
   expect(await actionsOf({ count: 60, gapUs: 1e5, ml: true }, ...acts)).toEqual(['rate_limit']);
 });
 
+test('the model gets slow requests dropped whose server has sent only its TLS handshake', async () => {
+  const acts: Act[] = [overTls(), messages(18, 15, [60, 60]), (line) => line.close('client')];
+  expect(await actionsOf({ count: 60, gapUs: 1e5, ml: true }, ...acts)).toContain('drop');
+});
+
 test.each<[string, string, number[], [number, number]]>([
   ['a response without tickets', 'rate_limit', [200], [40, 90]],
   ['a response, and some of them long,', 'rate_limit', [200], [40, 200]],
