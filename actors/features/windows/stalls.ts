@@ -219,12 +219,17 @@ const mayHaveResponded = ({ words }: Connections, at: number): boolean =>
   words[at + E.http2]! >= HTTP2 &&
   words[at + E.http2] !== KEYED;
 
+/** Node sends both tickets in one segment of over 500 bytes. The response that opens a WebSocket is usually shorter. */
+const TICKETS_BYTES_MIN = 400;
+
 /** Whether the TLS server's last word can be a response. Some servers send no tickets, or send them in the same segment. */
 export const isReplyUnclear = ({ words }: Connections, at: number): boolean => {
   const mark = words[at + E.http2]!;
   if (words[at + E.speech] !== SPEECH.secret) return false;
   if (mark === UNCLEAR) return true;
-  return mark >= KEYED && mark < KEYED + TICKETED && words[at + E.answered]! > WORD_BYTES_MAX;
+  const bytes = words[at + E.answered]!;
+  if (bytes >= TICKETS_BYTES_MIN && bytes <= REPLY_BYTES_MAX) return false;
+  return mark >= KEYED && mark < KEYED + TICKETED && bytes > WORD_BYTES_MAX;
 };
 
 const followsReply = (table: Connections, at: number, p: Segment): boolean =>

@@ -129,6 +129,7 @@ test.each<[string, string, number[], [number, number]]>([
   ['a response, and some of them long,', 'rate_limit', [200], [40, 200]],
   ['tickets and a long response', 'rate_limit', [287, 287, 1_400], [40, 90]],
   ['tickets and a response in one segment', 'rate_limit', [1_400], [40, 90]],
+  ['two tickets in one segment', 'drop', [574], [40, 90]],
   ['three tickets', 'drop', [287, 287, 287], [40, 90]],
 ])('varied messages after %s get a %s', async (_, action, replies, sizes) => {
   const found = await actionsOf({ count: 600 }, overTls(...replies), messages(6, 15, sizes));
@@ -138,6 +139,7 @@ test.each<[string, string, number[], [number, number]]>([
 test.each<[string, number[], string[]]>([
   ['a response', [200], []],
   ['tickets and a response', [287, 287, 200], []],
+  ['two tickets in one segment', [574], ['rate_limit']],
   ['only tickets', [287, 287], ['rate_limit']],
 ])(
   'unanswered messages to a server that sends %s, and then keep-alives',
