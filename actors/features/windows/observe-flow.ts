@@ -224,7 +224,10 @@ export const advanceToTold = (windows: Windows, columns: DataView, row: number):
       return advance(windows, lastUs);
     }
   }
-  return advance(windows, lastUs + (delayS ?? 0) * 1e6);
+  if (delayS === undefined) return advance(windows, lastUs);
+  // The setting may allow less disorder than these flows have.
+  const oldestUs = (windows.second - windows.settings.lateMaxS) * 1e6;
+  return advance(windows, Math.max(oldestUs, lastUs + delayS * 1e6));
 };
 
 /** CICFlowMeter writes a flow when it ends or times out, which is minutes after the time of its row. */

@@ -142,3 +142,15 @@ test('windows count a late flow whole minutes later, and one that is a little ou
   };
   expect([0, 2, 119].map(clockAfter)).toEqual([0, 0, 1]);
 });
+
+test.each([0, 4])(
+  'with a lateMaxS of %i, flows that are a little out of order count',
+  (lateMaxS) => {
+    const windows = createWindows({ ...WINDOW_DEFAULTS, lateMaxS });
+    for (const ago of [0, 2, 5, 65]) {
+      const { columns, vectors } = rowsOf([datagram(ago)], 1);
+      observeFlow(windows, recordsOf(columns), 0, vectors);
+    }
+    expect([windows.late, windows.second]).toEqual([0, NOW_S]);
+  },
+);
