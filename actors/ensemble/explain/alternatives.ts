@@ -167,7 +167,7 @@ const doubtOf = (payload: AnomalyPayload, evidence: Json, whose: string): string
   const ofLogins = LOGIN_DOUBTS.get(presumed.safeParse(evidence).data?.subject.presumedLogins);
   if (payload.type === 'brute_force' && ofLogins !== undefined) return ofLogins;
   return flagless.safeParse(evidence).success
-    ? `flows without TCP flags do not show whether ${whose} address was spoofed`
+    ? `flows without complete TCP flags do not show whether ${whose} address was spoofed`
     : `${whose} address may be spoofed or shared${furtherDoubt(payload, evidence)}`;
 };
 

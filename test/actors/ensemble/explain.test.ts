@@ -364,7 +364,7 @@ test('of flows without flags, it says why nobody is dropped', () => {
   const words = JSON.stringify(
     alternativesOf(payload, { settings, subject: { presumedFlags: 1 } }),
   );
-  expect(words).toContain('may be innocent (flows without TCP flags');
+  expect(words).toContain('may be innocent (flows without complete TCP flags');
 });
 
 test('of the policies of one address, a repeated report names that of its own ports', async () => {
