@@ -18,11 +18,15 @@ const isAnsweredStart = (v: Float32Array): boolean =>
   v[F.tot_fwd_pkts]! > 2 &&
   v[F.tot_bwd_pkts]! > 1;
 
-/** The client of a server that hangs sends one request and waits. */
+/** The client of a long poll, or of a server that hangs, sends its headers and perhaps a body, and waits. */
+const PIECES_MIN = 3;
+
 const sendsInPieces = (v: Float32Array): boolean => {
   const [largest, others] = [v[F.fwd_pkt_len_max]!, v[F.fwd_act_data_pkts]! - 1];
   const restBytes = v[F.totlen_fwd_pkts]! - largest;
-  return largest < FULL_BYTES_MIN && others > 0 && restBytes > PADDING_BYTES * others;
+  // Padding inflates the client's count, but the server acknowledges the SYN and each slow piece.
+  const pieces = Math.min(others + 1, v[F.tot_bwd_pkts]! - 1);
+  return largest < FULL_BYTES_MIN && pieces >= PIECES_MIN && restBytes > PADDING_BYTES * others;
 };
 
 /**

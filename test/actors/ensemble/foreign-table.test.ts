@@ -135,10 +135,11 @@ test('requests in pieces are slow requests, and whole ones to a server that hang
         ['client', ack, bytes],
         ['server', ack],
       ]),
-    ).map((one) => (one.flags === (fin | ack) ? { ...one, timeUs: one.timeUs + 20e6 } : one));
+    ).map((one, k, { length }) => ({ ...one, timeUs: one.timeUs + 2e6 * (k % (length / 100)) }));
   expect(await verdictsOn(asking(200, 8, 8))).toEqual(['dos rate_limit']);
   expect(await verdictsOn(asking(200))).toEqual([]);
   expect(await verdictsOn(asking(1_460, 200))).toEqual([]);
+  expect(await verdictsOn(asking(250, 60))).toEqual([]);
 });
 
 test('callbacks show in whole seconds, and a stream of connections is none', async () => {
