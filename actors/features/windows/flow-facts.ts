@@ -58,7 +58,7 @@ export type Facts = {
   readonly isRest: boolean;
   /** Segments that belong to no connection. They are ignored if their hosts are known peers. */
   readonly strays: number;
-  /** A table's TCP row of several packets that are no strays. Later rows of its hosts may be pieces of the same connection. */
+  /** A table's TCP row of several packets. Later rows of its hosts may be pieces of the same connection. */
   readonly mayGoOn: boolean;
   readonly failed: boolean;
   /** There was no response, and the exporter would have reported one. */
@@ -87,10 +87,11 @@ const straysOf = (at: (feature: number) => number, perSecond: number): number =>
 };
 
 /**
- * Tools that write tables split connections at a FIN or a timeout, so the last segments of either side are rows of their own. Only rows
- * without a FIN count. Some tools write no flags at all.
+ * Tools that write tables split connections at a FIN or a timeout, so the last segments of either side are rows of their own. The
+ * earlier rows may be missing, as in a sample, so only a single segment without data or a FIN counts. Some tools write no flags at all.
  */
 const straysOfRow = (at: (feature: number) => number, perSecond: number): number => {
+  if (at(F.tot_fwd_pkts) > 1 || hasClientData(at)) return 0;
   if (at(F.syn_flag_cnt) + at(F.fin_flag_cnt) > 0) return 0;
   if (at(F.ack_flag_cnt) + at(F.rst_flag_cnt) === 0) return 0;
   const isPadded = at(F.totlen_bwd_pkts) === PADDING_BYTES * at(F.tot_bwd_pkts);
@@ -220,7 +221,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     isOpenUntold: hidesOpenConnections(columns, row),
     isHalf,
     strays,
-    mayGoOn: isTcp && !isExported && strays === 0 && forward > 1,
+    mayGoOn: isTcp && !isExported && forward > 1,
     novelty,
     syn: begun && !wentOn ? syns * novelty : 0,
     synAck,

@@ -190,3 +190,14 @@ test('in a pipe, last ACKs that are written long after their connections are no 
   const steps = stepsOfText(textOf(foreignTable([...packets, later], 1e6), 'ended'), true);
   expect((await judge(steps, { ml: false })).incidents).toEqual([]);
 });
+
+test.each([
+  ['the ends of connections that a sample left out', [ack, TCP_FLAG.rst | ack], 0],
+  ['messages in connections that are older than the table', [ack], 60],
+])('%s are no flood', async (_, sent, payload) => {
+  const firsts = syns(15_000, 200, () => 443).slice(0, 1_000);
+  const packets = firsts.flatMap((one) =>
+    sent.map((flags, k) => ({ ...one, flags, payload, timeUs: one.timeUs + k })),
+  );
+  expect(await verdictsOn(packets)).toEqual([]);
+});
