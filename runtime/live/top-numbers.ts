@@ -1,4 +1,6 @@
 /** Reads the totals for the live table of actors. Rates and windowed values are computed from two such readings. */
+
+import { memoryUsage } from '#native/memory-usage.ts';
 import type { SparseBuckets } from '../metrics/metrics.ts';
 import { type ActorNumbers, numbersOf } from '../metrics/numbers.ts';
 import type { Population } from '../system/population.ts';
@@ -63,5 +65,5 @@ export const readNumbers = (
     heapBytes,
     arrayBufferBytes,
   })),
-  residentBytes: process.memoryUsage.rss(),
+  residentBytes: memoryUsage().rss,
 });

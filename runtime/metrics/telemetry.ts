@@ -1,6 +1,7 @@
 /** Exports the metrics of the runtime for Prometheus, and spans and metrics to a collector. */
 import type { Observable } from 'rxjs';
 import { unixMs } from '#native/clock.ts';
+import { memoryUsage } from '#native/memory-usage.ts';
 import type { RuntimeEvent } from '../events.ts';
 import type { Witness } from '../flight/witness.ts';
 import { type Exporter, openExporter } from '../otlp/exporter.ts';
@@ -29,7 +30,7 @@ const ofProcess = (): Family[] => {
   });
   return [
     of('counter', 'cpu_seconds', 'Processor time of all threads.', (user + system) / 1e6),
-    of('gauge', 'resident_memory_bytes', 'Memory that it occupies.', process.memoryUsage.rss()),
+    of('gauge', 'resident_memory_bytes', 'Memory that it occupies.', memoryUsage().rss),
     of('gauge', 'start_time_seconds', 'Unix time of its start.', performance.timeOrigin / 1000),
   ];
 };

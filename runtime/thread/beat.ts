@@ -2,6 +2,7 @@
 import { monotonicMs } from '#native/clock.ts';
 import { isChoked } from '#native/lanes/choking.ts';
 import type { Lane } from '#native/lanes/lane.ts';
+import { memoryUsage } from '#native/memory-usage.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Beat, Outside } from '../system/thread.ts';
 
@@ -23,7 +24,7 @@ const suspensionOf = (mailbox: Mailbox): Beat['suspended'] => {
 
 /** `longestMs` is the longest pass of the shell since the last beat. */
 export const beatOf = (open: readonly Mailbox[], sentMs: number, longestMs: number): Beat => {
-  const { heapUsed: heapBytes, arrayBuffers: arrayBufferBytes } = process.memoryUsage();
+  const { heapUsed: heapBytes, arrayBuffers: arrayBufferBytes } = memoryUsage();
   return {
     lagMs: Math.max(0, monotonicMs() - sentMs, longestMs),
     ...{ heapBytes, arrayBufferBytes },
