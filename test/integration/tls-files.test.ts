@@ -51,7 +51,9 @@ const query = ({ ca, cert, key }: Files): string =>
   `sslrootcert=${ca}&sslcert=${cert}&sslkey=${key}`;
 
 const kubernetes = async (port: number, files: Files, more: object = {}): Promise<string> => {
-  const cluster = { server: `https://${host}:${port}`, 'certificate-authority': files.ca };
+  const extensions = [{ name: 'client.authentication.k8s.io/exec', extension: { audience: 'a' } }];
+  const server = `https://${host}:${port}`;
+  const cluster = { server, 'certificate-authority': files.ca, extensions };
   const user = { 'client-certificate': files.cert, 'client-key': files.key, ...more };
   const contexts = [{ name: 'a', context: { cluster: 'a', user: 'a' } }];
   const all = { clusters: [{ name: 'a', cluster }], users: [{ name: 'a', user }], contexts };
@@ -166,6 +168,25 @@ test('a program for the token is found beside the kubeconfig, or else from the w
     const client: Client = (port, files) => kubernetes(port, files, { exec: { command } });
     expect((await attempt(client, 'root.crt')).heard).toContain('Bearer printed');
   }
+});
+
+test('a program for the token is told that nobody can log in, and about the cluster if it asks', async () => {
+  const apiVersion = 'client.authentication.k8s.io/v1';
+  const args = ['-c', `printenv KUBERNETES_EXEC_INFO > "$OUT"; echo '{"status":{"token":"t"}}'`];
+  const env = [{ name: 'OUT', value: at('info.json') }];
+  const told = async (provideClusterInfo: boolean): Promise<unknown> => {
+    const exec = { apiVersion, command: 'sh', args, env, provideClusterInfo };
+    await attempt((port, files) => kubernetes(port, files, { exec }), 'root.crt');
+    return JSON.parse(read('info.json') || 'null');
+  };
+  const head = { apiVersion, kind: 'ExecCredential' };
+  expect(await told(false)).toEqual({ ...head, spec: { interactive: false } });
+  const cluster = {
+    server: expect.stringContaining(host),
+    'certificate-authority-data': btoa(read('root.crt')),
+    config: { audience: 'a' },
+  };
+  expect(await told(true)).toEqual({ ...head, spec: { interactive: false, cluster } });
 });
 
 test('an authority of the API that is not in PEM is reported by check and in the log, and stops nothing', async () => {

@@ -20,7 +20,7 @@ import { trustIn } from '#native/authorities.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backend.ts';
 import { type ApiFault, answerFault, connectionFault, credentialsFault } from './faults.ts';
-import { endProgram, failureOf } from './token-program.ts';
+import { type Clusters, endProgram, failureOf, informPrograms } from './token-program.ts';
 
 export type ConnectionOptions = {
   /** Path of the kubeconfig file. If it is '', the service account of this process's pod is used. */
@@ -65,8 +65,7 @@ type Users = {
 };
 
 /** The client ignores a user's `tokenFile`, which kubectl prefers to `token`. It gets the file in the form that it uses in a pod. */
-const addTokenFiles = ({ loadYaml }: Client, config: KubeConfig, file: string): void => {
-  const { users } = loadYaml<Users>(readFileSync(file, 'utf8'));
+const addTokenFiles = (config: KubeConfig, { users }: Users, file: string): void => {
   config.users = config.users.map((one) => {
     const named = users?.find(({ name }) => name === one.name)?.user?.tokenFile;
     if (!named) return one;
@@ -114,7 +113,9 @@ const loaded = (
   }
   try {
     config.loadFromFile(kubeconfig);
-    addTokenFiles(client, config, kubeconfig);
+    const written = client.loadYaml<Users & Clusters>(readFileSync(kubeconfig, 'utf8'));
+    addTokenFiles(config, written, kubeconfig);
+    informPrograms(config, written);
     placePrograms(config, kubeconfig);
   } catch (fault) {
     return bad(`${kubeconfig} cannot be read: ${(fault as Error).message.split('\n')[0]}`);

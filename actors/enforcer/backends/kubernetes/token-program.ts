@@ -1,6 +1,55 @@
-/** Ends the program that a kubeconfig names for the token, and explains its failure. */
+/** The program that a kubeconfig names for the token: what it is told, how it is ended, and why it has failed. */
 import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import type { Cluster, KubeConfig } from '@kubernetes/client-node';
+
+/** What the client drops from a kubeconfig's clusters when it loads them. */
+export type Clusters = {
+  readonly clusters?: readonly {
+    readonly name: string;
+    readonly cluster: {
+      readonly 'disable-compression'?: boolean;
+      readonly extensions?: readonly { readonly name: string; readonly extension: unknown }[];
+    };
+  }[];
+};
+
+const EXTENSION = 'client.authentication.k8s.io/exec';
+
+const clusterInfo = (cluster: Cluster, { clusters }: Clusters): object => {
+  const { caData, caFile } = cluster;
+  const written = clusters?.find(({ name }) => name === cluster.name)?.cluster;
+  return {
+    server: cluster.server,
+    'tls-server-name': cluster.tlsServerName,
+    'insecure-skip-tls-verify': cluster.skipTLSVerify || undefined,
+    'certificate-authority-data': caFile ? readFileSync(caFile, 'base64') : caData,
+    'proxy-url': cluster.proxyUrl,
+    'disable-compression': written?.['disable-compression'],
+    config: written?.extensions?.find(({ name }) => name === EXTENSION)?.extension,
+  };
+};
+
+/** Sets the variable through which kubectl passes its request, and which the client omits. A value in the kubeconfig overrides it. */
+export const informPrograms = (config: KubeConfig, written: Clusters): void => {
+  for (const { exec } of config.users) {
+    // A program may reject a request without a version, although it works without any request.
+    if (!exec?.apiVersion) continue;
+    const request = {
+      name: 'KUBERNETES_EXEC_INFO',
+      // The client reads this when it starts the program, by which time the context has been chosen.
+      get value(): string {
+        const { apiVersion, provideClusterInfo } = exec;
+        const cluster = provideClusterInfo
+          ? clusterInfo(config.getCurrentCluster()!, written)
+          : undefined;
+        const spec = { interactive: false, cluster };
+        return JSON.stringify({ apiVersion, kind: 'ExecCredential', spec });
+      },
+    };
+    exec.env = [request].concat(exec.env ?? []);
+  }
+};
 
 const childrenOf = (pid: number): readonly number[] => {
   try {
