@@ -36,10 +36,10 @@ export const namesIn = (...folder: readonly string[]): readonly string[] | undef
 };
 
 /**
- * Returns '' for a link that no longer exists. This always happens in this process's own fd folder, because the descriptor that was
- * used to list the folder is closed by then.
+ * Returns '' for a link that does not exist. This happens without /proc, and always in this process's own fd folder, because the
+ * descriptor that was used to list the folder is closed by then.
  */
-const linkOf = (file: string): string => {
+export const linkOf = (file: string): string => {
   try {
     return readlinkSync(file);
   } catch {

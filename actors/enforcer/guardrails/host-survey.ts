@@ -2,7 +2,6 @@
  * Finds out which addresses the host depends on: its own, its gateways, name servers, ssh sessions and recent peers.
  * Where one of these cannot be seen, the survey says so, because the addresses are then not protected.
  */
-import { readlinkSync } from 'node:fs';
 import { z } from 'zod';
 import { type Address, type Cidr, formatIp, hostCidr, parseIp } from '#proto/ip.ts';
 import { entriesOf, newLru, touch } from '#proto/lru.ts';
@@ -10,7 +9,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backends/backend.ts';
 import { fileReader, program } from '../backends/program.ts';
 import { parseSockets, type Sockets, servicesOf } from './connections.ts';
-import { longTextOf, mayPass, socketsOf } from './host-files.ts';
+import { linkOf, longTextOf, mayPass, socketsOf } from './host-files.ts';
 import type { HostNetwork } from './protected-addresses.ts';
 import { isLoopback, resolversOf } from './resolvers.ts';
 import { sshSessions } from './ssh-sessions.ts';
@@ -116,7 +115,7 @@ const failingOnReadErrors =
 
 export const surveyor = (options: SurveyOptions): Surveyor => {
   const { netns, sshConnection, now, root = '/' } = options;
-  const { pidNamespace = readlinkSync('/proc/self/ns/pid') } = options;
+  const { pidNamespace = linkOf('/proc/self/ns/pid') } = options;
   const ip = program({ name: 'ip', packageName: 'iproute2', netns, timeoutMs: TIMEOUT_MS });
   const cat = fileReader(netns, TIMEOUT_MS);
   const sessionsOn = sshSessions({ root, now, pidNamespace });

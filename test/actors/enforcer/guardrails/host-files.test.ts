@@ -9,6 +9,7 @@ import { until } from '#test/kit/actors/system.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { isRoot } from '#test/kit/test-run/skips.ts';
 
 const ADMIN = '198.51.100.7/32';
 const GUESSER = '198.51.100.8/32';
@@ -264,5 +265,19 @@ test.skipIf(!hasPrograms('ip'))(
     expect([recent.includes(ADMIN), recent.length]).toEqual([true, 4_096]);
     nowMs += 6 * MINUTE_MS;
     expect(await peersWith('000A')).toHaveLength(2_502);
+  },
+);
+
+test.skipIf(!isRoot || !hasPrograms('ip'))(
+  'without /proc the survey says what it cannot protect (needs root)',
+  () => {
+    const script = `import { surveyor } from '#actors/enforcer/guardrails/host-survey.ts';
+const survey = surveyor({ netns: '', sshConnection: '', now: Date.now });
+let found = await survey();
+while (found.error?.code === 'timed-out') found = await survey();
+console.log(JSON.stringify(found.value?.limitations ?? found));`;
+    const sandbox = ['--mount', 'sh', '-c', 'mount -t tmpfs none /proc && exec "$@"', 'sh'];
+    const words = [...sandbox, process.execPath, '--input-type=module', '-e', script];
+    expect(String(execFileSync('unshare', words))).toContain('cannot be read (/proc/net/tcp)');
   },
 );
