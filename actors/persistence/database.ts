@@ -195,12 +195,14 @@ export const migrate = async ({
   }
 };
 
-/** Returns a client class that reads the password file for each connection, so that a new password needs no restart. */
+/** Returns the pool's client class. Each connection reads the certificates and the password file, so new ones need no restart. */
 const clientWith = (passwordFile: string | undefined): typeof pg.Client =>
   class extends pg.Client {
     constructor(config?: string | pg.ClientConfig) {
       super(config);
       trustAuthorities(this);
+      // The pool forgets a client whose key or password is unusable without closing it, and the server keeps its slot for a minute.
+      this.connection.once('error', () => this.connection.stream.destroy());
       if (passwordFile === undefined) return;
       // A `password` option would be overridden by the URL, even by a URL without a password.
       Object.assign(this, { password: () => passwordIn(passwordFile) });

@@ -1,7 +1,9 @@
-import { EventEmitter } from 'node:events';
+import { EventEmitter, once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import pg from 'pg';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { type Connection, transactions } from '#actors/persistence/database.ts';
+import { type Connection, openDatabase, transactions } from '#actors/persistence/database.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const conflict = (code: string): pg.DatabaseError => {
   const error = new pg.DatabaseError('conflict', 0, 'error');
@@ -158,4 +160,25 @@ test('the same codes before the COMMIT say that nothing counts: they are not loo
   );
   await expect(work).rejects.toMatchObject({ code: '08006' });
   expect(looked).toBe(0);
+});
+
+test('a login that fails on our side does not keep its connection to the server', async () => {
+  const passwordRequest = Buffer.from('R\0\0\0\x08\0\0\0\x03');
+  const sockets: Socket[] = [];
+  const server = createServer((socket) => {
+    sockets.push(socket.once('data', () => socket.write(passwordRequest)));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  const opening = openDatabase({
+    url: `postgres://u@127.0.0.1:${(server.address() as AddressInfo).port}/d`,
+    passwordFile: `${import.meta.filename}.missing`,
+    ...{ folder: '', connectionsMax: 1, statementTimeoutMs: PATIENCE_MS, retriesMax: 0 },
+    onError: (fault) => expect.fail(fault.message),
+  });
+  await expect(opening).rejects.toThrow('the password file');
+  await expect.poll(() => sockets.map(({ closed }) => closed)).toEqual([true]);
 });
