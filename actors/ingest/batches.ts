@@ -236,7 +236,7 @@ export const forwarded = (
 const isPeerBusy = ({ batches }: State): boolean =>
   batches.values().some(({ lane }) => lane === null);
 
-const nextForwarded = (state: State, fx: Fx, atMs: number): void => {
+export const nextForwarded = (state: State, fx: Fx, atMs: number): void => {
   while (!isPeerBusy(state) && state.chain !== undefined) {
     const next = takeForward(state.forwards);
     if (next === undefined) return;

@@ -11,7 +11,15 @@ import { unreachable } from '#proto/result.ts';
 import { type Verify, verify as verifyAll } from '#proto/wire/verification.ts';
 import type { Core } from '#runtime/actor.ts';
 import { commitMark, poll } from '#runtime/bus/subscription.ts';
-import { askKnown, batchKnown, batchVerified, fetched, forwarded, retryHeld } from './batches.ts';
+import {
+  askKnown,
+  batchKnown,
+  batchVerified,
+  fetched,
+  forwarded,
+  nextForwarded,
+  retryHeld,
+} from './batches.ts';
 import type { IngestConfig } from './config.ts';
 import { catchingUp } from './lateness.ts';
 import {
@@ -35,13 +43,19 @@ const TICK_MS = 1000;
 const inform = (fx: Fx): void =>
   fx.ask(executor, { kind: 'context' }, { kind: 'informed' }, INFORM_DEADLINE_MS);
 
-const informed = (state: State, message: Extract<Self, { kind: 'informed' }>, fx: Fx): void => {
+const informed = (
+  state: State,
+  message: Extract<Self, { kind: 'informed' }>,
+  fx: Fx,
+  atMs: number,
+): void => {
   if (!message.result.ok) return fx.after(INFORM_RETRY_MS, { kind: 'inform' }, 'inform');
   const context = decodeContext(message.result.value.bytes);
   state.chain = chainOf(context, state.crypto);
   state.height = context.height;
   state.lateness.headMs = Math.max(state.lateness.headMs, context.headTimeMs);
   for (const topic of state.lanes.keys()) pollTopic(state, topic, fx);
+  nextForwarded(state, fx, atMs);
 };
 
 const pollTopic = (state: State, topic: string, fx: Fx): void => {
@@ -58,7 +72,7 @@ const handle = (state: State, message: Self, fx: Fx, atMs: number): void => {
     case 'inform':
       return inform(fx);
     case 'informed':
-      return informed(state, message, fx);
+      return informed(state, message, fx, atMs);
     case 'fetched':
       return fetched(state, message, fx);
     case 'poll':

@@ -54,3 +54,16 @@ test('a peer may forward more messages than one question to the chain holds', ()
   ]);
   expect(host.take()).toEqual([1, 2, 3].map(numbered));
 });
+
+test('what arrives before the chain is known is admitted without a further message', () => {
+  const host = ingestHost();
+  host.state.chain = undefined;
+  const proof = twoVotesTx(keys.v2, 5);
+  forwardAtOnce(host, [
+    ['v1', [proof]],
+    ['v3', [numbered(1)]],
+  ]);
+  host.send({ kind: 'inform' });
+  host.advance(10_000);
+  expect(host.take()).toEqual([proof, numbered(1)]);
+});
