@@ -132,6 +132,8 @@ const stand = (state: State, standing: Standing, fx: Fx): void => {
   leaseLater(state, fx);
   showLevels(state, fx);
   if (!standing.holds || held || isDrained(state)) return;
+  // On an idle chain no write would reveal that SQL has lost blocks.
+  state.isDoubted ||= standing.height < state.height;
   followValidators(state, fx);
   state.lacksAcks ||= !standing.hasAcks;
   state.ackOffsets = standing.ackOffsets;
@@ -168,12 +170,28 @@ const compared = (state: State, message: Extract<Self, { kind: 'compared' }>, fx
   fx.after(COMPARE_MS, { kind: 'retry' }, 'retry');
 };
 
-/** Updates the validator rows from the newest state. A failed query is repeated with the next block. */
+/** Updates the validator rows from the newest state. */
 const followValidators = (state: State, fx: Fx): void => {
+  state.lacksValidators = false;
   for (const id of state.validators) {
     const question = { kind: 'state', key: `validators/${id}`, height: 0 } as const;
     fx.ask(state.source, question, { kind: 'validator', id }, STATE_DEADLINE_MS);
   }
+};
+
+const onValidator = (state: State, message: Extract<Self, { kind: 'validator' }>, fx: Fx): void => {
+  const { result, id } = message;
+  state.lacksValidators ||= !result.ok;
+  if (!state.holds || !result.ok || !result.value.found) return;
+  const { value, height } = result.value;
+  fx.io('validator', { id, value, height });
+};
+
+const leaseKept = (state: State, hasFailed: boolean, fx: Fx): void => {
+  state.hasLeaseFailed = hasFailed;
+  showLevels(state, fx);
+  leaseLater(state, fx);
+  if (state.lacksValidators && state.holds && !hasFailed) followValidators(state, fx);
 };
 
 const read = (state: State, result: Answered<typeof executor, 'read'>, fx: Fx): void => {
@@ -267,9 +285,7 @@ const step = (state: State, message: Self, fx: Fx): void => {
     case 'lease':
       return stand(state, message, fx);
     case 'leaseKept':
-      state.hasLeaseFailed = message.hasFailed === true;
-      showLevels(state, fx);
-      return leaseLater(state, fx);
+      return leaseKept(state, message.hasFailed === true, fx);
     case 'leaseDue':
       return fx.io('lease', null);
     case 'fenced':
@@ -290,12 +306,11 @@ const step = (state: State, message: Self, fx: Fx): void => {
       return rewound(state, fx);
     case 'diverged':
       return diverged(message, fx);
-    case 'validator': {
-      const { result, id } = message;
-      if (!state.holds || !result.ok || !result.value.found) return;
-      const { value, height } = result.value;
-      return fx.io('validator', { id, value, height });
-    }
+    case 'validator':
+      return onValidator(state, message, fx);
+    case 'validatorsFailed':
+      state.lacksValidators = true;
+      return;
     case 'drainTo':
       return onDrainTo(state, message.result, fx);
     case 'acks':
@@ -330,6 +345,7 @@ export const core: Core<PersistenceConfig, State, Self, Commands> = {
     source: at(executor, config.from),
     acks: subscription({ topic: TOPICS.policyAcks, group: 'persistence' }),
     validators: [],
+    lacksValidators: false,
     unsavedAcks: [],
     ackFailures: 0,
     lacksAcks: false,

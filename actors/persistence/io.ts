@@ -306,8 +306,8 @@ const saveValidators = async (session: Session): Promise<void> => {
   try {
     await recordValidators(writable(session), rows);
   } catch (error) {
-    // The next caught-up batch writes the same rows again.
     session.port.log('warn', 'validator rows not written', { reason: reasonOf(session, error) });
+    session.deliver({ kind: 'validatorsFailed' });
   }
 };
 

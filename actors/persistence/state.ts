@@ -44,6 +44,7 @@ export type Self =
       readonly id: string;
       readonly result: Answered<typeof executor, 'state'>;
     }
+  | { readonly kind: 'validatorsFailed' }
   | { readonly kind: 'drainTo'; readonly result: Answered<typeof executor, 'head'> }
   | { readonly kind: 'acks'; readonly result: Answered<typeof bus, 'fetch'> }
   | { readonly kind: 'pollAcks' }
@@ -75,6 +76,8 @@ export type State = {
   readonly acks: Subscription;
   /** Ids of the validators whose rows follow the state. */
   validators: readonly string[];
+  /** Their last update has failed. It is repeated when the lease is renewed, because no further block may come. */
+  lacksValidators: boolean;
   /** Acknowledgements that SQL has not taken yet. */
   unsavedAcks: readonly BusRecord[];
   /** How often in a row they could not be written. */
