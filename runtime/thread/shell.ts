@@ -300,6 +300,8 @@ export class Shell {
     if (mailbox.held.length > 0) {
       let out = mailbox.held.flush();
       if (!out && mailbox.evacuation.run() > 0) out = mailbox.held.flush();
+      // Deliveries have waited behind those messages. If their own lanes have room, no receiver will wake this thread for them.
+      if (out) mailbox.deliveries.pump();
       if (this.dirty.length > 0) this.flush();
       if (!out) return 0;
     }
