@@ -15,7 +15,8 @@ const SUSPECT_INPUT = 2;
 const SUSPECT_POSITION = 3;
 const DEATHS = 4;
 const SPAN = 5;
-const BROKEN = 7;
+/** Set during `start` and `drain`. */
+const PHASE = 7;
 /** Indices into the same memory, read as 64-bit numbers. */
 const DELIVERY = 4;
 const SUSPECT_DELIVERY = 5;
@@ -128,13 +129,20 @@ export class Hand {
     this.words[SPAN + 1] = span1;
   }
 
-  /**
-   * For the next incarnation: the span of the step in which the last one died. Returned only once.
-   */
+  beginPhase({ span0, span1 }: StepSpan): void {
+    this.begin(span0);
+    this.step(span1);
+    this.words[PHASE] = 1;
+  }
+
+  endPhase(): void {
+    this.words[PHASE] = 0;
+  }
+
+  /** The span of the step, `start` or `drain` in which the thread has died. Read it before `blame` or `acquit`. */
   broken(): StepSpan | undefined {
     const { words } = this;
-    if (words[BROKEN] === 0) return undefined;
-    words[BROKEN] = 0;
+    if (!this.isInStep && words[PHASE] === 0) return undefined;
     return { span0: words[SPAN]!, span1: words[SPAN + 1]! };
   }
 
@@ -174,7 +182,6 @@ export class Hand {
     words[SUSPECT_INPUT] = words[INPUT]!;
     words[SUSPECT_POSITION] = words[POSITION]!;
     this.numbers[SUSPECT_DELIVERY] = this.numbers[DELIVERY]!;
-    words[BROKEN] = 1;
     words[INPUT] = 0;
     return true;
   }
@@ -207,12 +214,12 @@ export class Hand {
   /** The suspect has been dealt with in another way. */
   clear(): void {
     this.words[DEATHS] = 0;
-    this.words[BROKEN] = 0;
   }
 
   /** Clears the slot so that another actor can use it. */
   forget(): void {
     this.words[INPUT] = 0;
+    this.endPhase();
     this.evacuated = 0;
     this.clear();
   }

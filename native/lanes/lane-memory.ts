@@ -11,7 +11,7 @@
  *   STALLED, BELL   rarely written: the producer is waiting for room, with a message or with an answer;
  *                   1 + the doorbell that the producer has to ring, or 0 while the consumer polls
  *   CHOKED          next to these: the consumer takes no more messages with slabs (choking.ts)
- *   WRITTEN         written by the producer after each record: what its next incarnation has to publish
+ *   WRITTEN         written by the producer after each record: what has to be published if its thread dies
  */
 import { oncePer } from '#proto/once-per.ts';
 import type { TextBuffer } from './record.ts';

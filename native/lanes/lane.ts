@@ -130,8 +130,8 @@ export class Lane {
    * continues the sequence. The sequence is read from the records, because the predecessor's count
    * may be ahead of them.
    *
-   * `broken` is the span of the step in which the predecessor died. That step will run again, so
-   * what it wrote is removed.
+   * `broken` is the span of the step in which the predecessor died. That step has not completed,
+   * so what it wrote is removed.
    */
   resume(broken?: StepSpan): void {
     const written = Atomics.load(this.control, WRITTEN);

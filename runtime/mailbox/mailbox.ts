@@ -285,7 +285,9 @@ export class Mailbox implements ActorContext {
     this.isInPhase = true;
     if (kind === 'start' || kind === 'drain') {
       this.flight.keepPhase(kind, this.state, this.atMs);
+      this.hand.beginPhase(this.out);
       this.host.sight.phase(this, kind, part);
+      this.hand.endPhase();
     } else part();
     this.steps.end();
     this.isInPhase = false;

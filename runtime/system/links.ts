@@ -2,7 +2,9 @@
  * The lanes of a system, as the main thread knows them. They are created before the first start from each actor's `sends`, and later
  * by actors that learn of new addresses. They belong to the supervisor, so they survive the crash of either end.
  */
+import { Lane } from '#native/lanes/lane.ts';
 import { laneView } from '#native/lanes/lane-memory.ts';
+import type { StepSpan } from '#native/lanes/record.ts';
 import { KIND_MASK } from '#native/lanes/record.ts';
 import type { Register } from '#native/lanes/register.ts';
 import type { SlabArena } from '#native/lanes/slab.ts';
@@ -36,9 +38,11 @@ export class Links {
   hasDropped = false;
   private table = new LinkTable();
   private readonly register: Register;
+  private readonly wakers: Wakers;
 
   constructor(arena: SlabArena, wakers: Wakers, register: Register) {
     this.register = register;
+    this.wakers = wakers;
     this.sweep = openSweep(arena, () => this.table.all().map((link) => link.memory), wakers);
   }
 
@@ -57,6 +61,18 @@ export class Links {
         const lane = laneView(memory);
         return lane.tail() === lane.cursor();
       });
+  }
+
+  /**
+   * Publishes what the completed steps of a dead thread's actor have written, because it may have no successor to do so. The caller
+   * must then ring all bells and wake all threads, so the lanes need not know their receivers.
+   */
+  publishCompleted({ index, thread }: ActorPlace, broken: StepSpan | undefined): void {
+    for (const { memory } of this.table.from(index)) {
+      const { written, tail } = laneView(memory);
+      if (written() === tail()) continue;
+      new Lane(memory, { index, from: thread, to: thread }, this.wakers).resume(broken);
+    }
   }
 
   to(actor: number): readonly Link[] {

@@ -345,6 +345,7 @@ export class Population {
     const proxies = this.census.proxies().filter(({ place }) => place.thread === thread);
     for (const { place, spec } of [...this.residents(thread), ...proxies]) {
       const hand = new Hand(this.memory.hands, place.index, spec.mailbox.attempts);
+      this.links.publishCompleted(place, hand.broken());
       if (why === 'own' || why === 'faulty') putBack(hand, this.links.to(place.index));
       else hand.acquit();
     }

@@ -57,13 +57,12 @@ const outputOf = (ground: Ground, link: Link, lane = laneOf(ground, link)): OutL
   return { lane, onFull, answersOnly, ...known };
 };
 
-/** Opens the actor's outgoing lanes, and rolls back the output of the step in which its previous incarnation died. */
-const outputsOf = (place: Birthplace, index: number, hand: Hand): Map<number, OutLane> => {
-  const broken = hand.broken();
+/** Opens the actor's outgoing lanes where its previous incarnation has left them. */
+const outputsOf = (place: Birthplace, index: number): Map<number, OutLane> => {
   const lanes = new Map<number, OutLane>();
   for (const link of place.wiring.links.from(index)) {
     const out = outputOf(place, link);
-    out.lane.resume(broken);
+    out.lane.resume();
     lanes.set(link.to, out);
   }
   return lanes;
@@ -90,10 +89,10 @@ export const attachInput = (
   }
 };
 
-const routesOf = (place: Birthplace, { resident, actor }: Loaded, hand: Hand): Routes => {
+const routesOf = (place: Birthplace, { resident, actor }: Loaded): Routes => {
   const { machine, setup, wiring } = place;
   const { index, config } = resident;
-  const lanes = outputsOf(place, index, hand);
+  const lanes = outputsOf(place, index);
   const addressees = addresseesOf(actor, config);
   // A stand-in may send to any actor, because the remote actor has already checked the destination. So may the program.
   const sendsForOthers = setup.places[index]!.at !== undefined || actor.self.name === COURIER;
@@ -120,7 +119,7 @@ export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {
   const hand = new Hand(setup.hands, index, attempts);
   hand.ownStep(false); // The previous incarnation may have died with this flag set.
   machine.pool.reserve?.readmit(index);
-  const routes = routesOf(place, loaded, hand);
+  const routes = routesOf(place, loaded);
   const poison = poisonOf(hand, received);
   const ends = { inputs: [] as Lane[], receipts: new Receipts(), routes };
   for (const link of received) attachInput(place, ends, link);

@@ -73,15 +73,14 @@ test('a delivery is known by its number, wherever its sender writes it again', (
   expect(h.isPoison(2, 7)).toBe(true);
 });
 
-test('the span of a broken step is told once, and to nobody whose predecessor died with nothing in hand', () => {
+test('the span of a broken step is known until its death is dealt with, and a completed step has none', () => {
   const h = hand(memory());
   take(h, 2, 640, 4);
   h.done();
-  h.blame();
   expect(h.broken()).toBeUndefined();
   take(h, 2, 704, 5);
-  h.blame();
   expect(h.broken()).toEqual({ span0: 3, span1: 5 });
+  h.blame();
   expect(h.broken()).toBeUndefined();
 });
 
