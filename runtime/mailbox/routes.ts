@@ -17,6 +17,7 @@ export type Route = {
   /** Index of the receiving actor, or -1 if the address matches no actor or is a pool. */
   readonly target: number;
   readonly lane: Lane | undefined;
+  readonly declaration: Declaration;
   readonly protocol: Protocol;
   readonly verbs: Verbs;
   /** The kind of the last tell. A tell of the same kind needs no lookup in `verbs`. */
@@ -204,7 +205,12 @@ export class Routes {
 
   private update(route: Route): void {
     route.incarnation = this.register.incarnation(route.target);
+    const wasGone = route.gone;
     route.gone = this.register.life(route.target) === 'gone';
+    // No lane is laid to an actor that has ended, but a restart of its group brings it back.
+    if (wasGone && !route.gone && route.lane === undefined) {
+      Object.assign(route, this.routeTo(route.target, route));
+    }
   }
 
   /** Called when actors are added or removed at run time. Evicts routes to missing or removed actors, so they are resolved again. */
@@ -254,7 +260,7 @@ export class Routes {
     return route;
   }
 
-  private routeTo(target: number, { declaration }: Address): Route {
+  private routeTo(target: number, { declaration }: Pick<Address, 'declaration'>): Route {
     const isGone = target < 0 || this.register.life(target) === 'gone';
     const known = this.lanes.get(target);
     const isMissing = known === undefined || known.answersOnly;
@@ -264,6 +270,7 @@ export class Routes {
     return {
       target,
       lane: out === undefined || out.answersOnly ? undefined : out.lane,
+      declaration,
       protocol: compile(declaration),
       verbs: verbsOf(declaration),
       told: '',
@@ -284,7 +291,7 @@ export class Routes {
     const known = this.answerRooms.get(target);
     if (known !== undefined) return known;
     const room = { words: out?.lane.quarter ?? 0, bespoken: 0 };
-    this.answerRooms.set(target, room);
+    if (out !== undefined) this.answerRooms.set(target, room);
     return room;
   }
 
