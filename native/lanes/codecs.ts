@@ -26,6 +26,13 @@ const fail = (where: string, what: string): never => {
   throw new RangeError(`message ${where}: ${what}`);
 };
 
+/** The message would fit larger lanes or slabs. */
+export class SizeError extends RangeError {}
+
+const exceeds = (where: string, what: string): never => {
+  throw new SizeError(`message ${where}: ${what}`);
+};
+
 /**
  * Returns how many bytes the text may need. Checks the type, because a wrong value here would
  * corrupt the lane.
@@ -123,7 +130,7 @@ const blobRoom = (where: string, lane: Lane, value: Uint8Array): number => {
   if (!ArrayBuffer.isView(value)) notBytes(where, value);
   if (length > BLOB_BYTES_MAX) fail(where, `blob of ${length} bytes, limit ${BLOB_BYTES_MAX}`);
   const most = lane.slabs === undefined ? 0 : lane.slabs.ordinary * lane.slabs.bytes;
-  if (length > most) fail(where, `blob of ${length} bytes, slabs hold ${most}`);
+  if (length > most) exceeds(where, `blob of ${length} bytes, slabs hold ${most}`);
   return Math.ceil(length / lane.slabs!.bytes) * 8;
 };
 
@@ -132,7 +139,7 @@ const sharedRoom = (where: string, lane: Lane, value: Uint8Array): number => {
   const { length } = value;
   if (length <= SHARED_INLINE_BYTES) return (length + 7) & ~7;
   const most = lane.slabs?.bytes ?? 0;
-  if (length > most) fail(where, `shared of ${length} bytes, limit ${most}`);
+  if (length > most) exceeds(where, `shared of ${length} bytes, limit ${most}`);
   return 8;
 };
 
@@ -242,7 +249,7 @@ const checkOne = (where: string, value: number, given: unknown): number =>
     : fail(where, value < 0 ? `${String(given)} is not one of its words` : tooLate(given));
 
 const tooLarge = (where: string, words: number, lane: Lane): never =>
-  fail(where, `${words * 4} bytes, limit ${lane.quarter * 4} (a quarter of its lane)`);
+  exceeds(where, `${words * 4} bytes, limit ${lane.quarter * 4} (a quarter of its lane)`);
 
 export const codecs = {
   textBound,

@@ -2,6 +2,7 @@
  * Copies messages by encoding and decoding them in their lane layout. A value that does not fit the layout throws a RangeError that
  * names the field. The copy shares no memory with the original.
  */
+import { SizeError } from '#native/lanes/codecs.ts';
 import { Lane } from '#native/lanes/lane.ts';
 import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
@@ -50,13 +51,13 @@ const copyThrough = (arena: SlabArena, { words }: LaneSettings = LANE_DEFAULTS):
     lastBytes: () => lastBytes,
     message: ({ declaration }, message) => {
       const protocol = compile(declaration);
-      if (!protocol.send(lane, message, out, 1)) throw new RangeError(`${message.kind}: too large`);
+      if (!protocol.send(lane, message, out, 1)) throw new SizeError(`${message.kind}: too large`);
       return received((body, kind) => protocol.receive(lane, body, kind));
     },
     answer: ({ declaration }, kind, answer) => {
       const protocol = compile(declaration);
       const to = { ask: 1, incarnation: 0, kind: protocol.kindOf.get(kind)! };
-      if (!protocol.sendReply(lane, answer, out, to)) throw new RangeError(`${kind}: too large`);
+      if (!protocol.sendReply(lane, answer, out, to)) throw new SizeError(`${kind}: too large`);
       return received((body, k) => protocol.receiveReply(lane, body, k));
     },
   };
@@ -66,7 +67,7 @@ const copyThrough = (arena: SlabArena, { words }: LaneSettings = LANE_DEFAULTS):
 export const openExactCopy = ({ lanes, slabs }: Sizes = {}): LayoutCopy =>
   copyThrough(arenaFor(slabs, 1, 1), lanes);
 
-/** The copy takes what fits a default lane and 32 MiB of slabs. Only for anything else does it allocate the system's own sizes. */
+/** The copy takes what fits a default lane and 32 MiB of slabs. Only for a larger message does it allocate the system's own sizes. */
 export const openLayoutCopy = (sizes?: Sizes): LayoutCopy => {
   const usual = copyThrough(createArena(SLABS, SLAB_DEFAULTS.bytes, 1));
   let exact: LayoutCopy | undefined;
@@ -75,7 +76,8 @@ export const openLayoutCopy = (sizes?: Sizes): LayoutCopy => {
     try {
       last = usual;
       return use(usual);
-    } catch {
+    } catch (error) {
+      if (!(error instanceof SizeError)) throw error;
       exact ??= openExactCopy(sizes);
       last = exact;
       return use(exact);

@@ -118,3 +118,9 @@ test('an ordinary message of the program allocates no slabs of the size that its
   const copy = openLayoutCopy({ slabs: { count: 1, bytes: 2 ** 50 } });
   expect(copy.message(one, { kind: 'release' })).toEqual({ kind: 'release' });
 });
+
+test('a value that fits no system is refused by name, without allocating those slabs', () => {
+  const copy = openLayoutCopy({ slabs: { count: 1, bytes: 2 ** 50 } });
+  const send = () => copy.message(address('named', { name: { text: str } }), { kind: 'name' });
+  expect(send).toThrow('message name.text: expected text, got undefined');
+});
