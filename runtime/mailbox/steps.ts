@@ -144,6 +144,8 @@ export class Steps {
     let readyFor: Own['trace'];
     let n = 0;
     for (; n < most && local.length > 0 && !mailbox.halted; n++) {
+      // This comes first, so that a death of the thread from here on spares the previous step's output.
+      hand.step(out.nextSpan());
       const own = local.shift();
       if (isWatched || own.isPlain !== true) {
         this.anyOwn(own, isWatched);
@@ -154,7 +156,6 @@ export class Steps {
       if (trace === undefined || trace !== readyFor) this.surround(own);
       readyFor = trace;
       if (mailbox.named !== message.kind) mailbox.named = message.kind;
-      hand.step(out.nextSpan());
       flight.keep(message, state);
       core.step(state, message, fx, atMs);
       if (pool.isUsed || receipts.unpublished) this.end();
@@ -197,8 +198,7 @@ export class Steps {
       mailbox.owed?.add(newest.replyTo);
     }
     mailbox.named = newest.kind;
-    if (delivered === undefined) hand.step(out.nextSpan());
-    else hand.takeAgain(delivered.from, delivered.n, out.nextSpan());
+    if (delivered !== undefined) hand.takeAgain(delivered.from, delivered.n, out.span1);
     this.step(newest, isWatched);
     this.end();
     if (delivered !== undefined) hand.done();

@@ -4,8 +4,7 @@
  */
 import { Lane } from '#native/lanes/lane.ts';
 import { laneView } from '#native/lanes/lane-memory.ts';
-import type { StepSpan } from '#native/lanes/record.ts';
-import { KIND_MASK } from '#native/lanes/record.ts';
+import { KIND_MASK, type StepSpan } from '#native/lanes/record.ts';
 import type { Register } from '#native/lanes/register.ts';
 import type { SlabArena } from '#native/lanes/slab.ts';
 import { openSweep, type Sweep } from '#native/lanes/sweep.ts';

@@ -88,3 +88,15 @@ test('the tells of completed steps arrive although their thread dies and their s
   });
   expect(notes).toBe(3);
 });
+
+test('the tell of a completed step arrives if its thread dies while it fetches the next message', async () => {
+  const notes = await notesOf('sender', ({ fx, to, state }) => {
+    let n = 0;
+    state.answered = () => {
+      if (++n > 20_000) fx.tell(to('host'), { kind: 'note', key: '', n, text: '' });
+    };
+    for (let k = 0; k < 20_003; k++) fx.mailbox.deliver({ kind: 'item', result: {} });
+    fx.mailbox.own({ message: { kind: 'item' }, ticket: { begun: () => process.exit(1) } });
+  });
+  expect(notes).toBe(3);
+});
