@@ -43,7 +43,7 @@ export class Feed implements Ticket {
     this.mailbox.fedItems--;
   }
 
-  /** Called after each turn of the actor, when it has ended, and when the signal aborts. */
+  /** Called after each turn of the actor, when it or its requests have ended, and when the signal aborts. */
   readonly check = (): void => {
     if (this.isAwaitingSource && this.isCancelled()) this.abandoned.resolve(false);
     if (this.waiting?.isOver() !== true) return;

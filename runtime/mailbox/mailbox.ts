@@ -326,6 +326,7 @@ export class Mailbox implements ActorContext {
     this.services.check();
     this.cancellations.check(monotonicMs());
     this.deliveries.lives();
+    this.checkFeeds();
   }
 
   close(hasStepFailed = false): void {
@@ -379,6 +380,9 @@ export class Mailbox implements ActorContext {
   private expire(): void {
     const nowMs = monotonicMs();
     this.asking.expire(nowMs);
+    // The rest of an answered broadcast ends without a step, but makes room for other questions and for feeds.
+    if (this.asking.waiting > 0) this.host.soon();
+    this.checkFeeds();
     this.cancellations.check(nowMs);
     const nextMs = Math.min(this.asking.nextDueMs(), this.cancellations.nextDueMs());
     if (nextMs < Number.POSITIVE_INFINITY) this.wakeAt(nextMs);

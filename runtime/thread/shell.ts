@@ -304,9 +304,13 @@ export class Shell {
       if (out) mailbox.deliveries.pump();
       if (this.dirty.length > 0) this.flush();
       if (!out) return 0;
+      mailbox.checkFeeds(); // An evacuated answer may have ended its question without a step.
     }
     if (mailbox.suspended) return 0;
-    if (mailbox.asking.waiting > 0) mailbox.asking.pump();
+    if (mailbox.asking.waiting > 0) {
+      mailbox.asking.pump();
+      mailbox.checkFeeds();
+    }
     mailbox.backlogs?.pump();
     const { polled: inputs, account } = mailbox;
     const first = mailbox.nextInput;
