@@ -306,7 +306,10 @@ export class Shell {
       if (!out) return 0;
       mailbox.checkFeeds(); // An evacuated answer may have ended its question without a step.
     }
-    if (mailbox.suspended) return 0;
+    if (mailbox.suspended) {
+      this.flush(); // The deliveries of its earlier steps still leave.
+      return 0;
+    }
     if (mailbox.asking.waiting > 0) {
       mailbox.asking.pump();
       mailbox.checkFeeds();

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type System, startSystem } from '#runtime/library.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
-import { counted, run, scriptedLine } from './scripts.ts';
+import { counted, run, scriptedLine, who } from './scripts.ts';
 
 let folder: ReturnType<typeof temporaryFolder>;
 let system: System;
@@ -52,4 +52,16 @@ test('a feed goes on when the member ends that has left answered broadcasts open
   await counted(system, 'sender', 'said', 256);
   await run(system, 'pool.pool-2', ({ fx }) => fx.stop('normal'));
   expect(await counted(system, 'sender', 'fed', 1)).toBe(1);
+});
+
+test('the deliveries that wait for room leave although their sender has been suspended', async () => {
+  await system.inside.suspend('host');
+  await run(system, 'sender', ({ fx, to }) => {
+    for (let n = 1; n <= 20; n++)
+      fx.deliver(to('host'), { kind: 'job', key: '', n }, n, { kind: 'done' });
+  });
+  await who(system, 'sender');
+  await system.inside.suspend('sender');
+  await system.inside.resume('host');
+  expect(await counted(system, 'host', 'job', 20)).toBe(20);
 });
