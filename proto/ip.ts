@@ -219,3 +219,5 @@ export const isEchoRequest = (protocol: number, type: number): boolean =>
 
 /** The protocol number of packet records that represent ARP messages. No IP protocol has it (RFC 3692, 2.1). */
 export const ARP_PROTOCOL = 255;
+
+export const TCP = 6;

@@ -1,8 +1,8 @@
 /** Notices a table without TCP flags. pyflowmeter and early versions of cicflowmeter count the flags of IP in their place. */
 import { F, FEATURE_COUNT } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import type { RowBatch } from './rows.ts';
 
-const TCP = 6;
 const ROWS_MIN = 10;
 
 export type FlagEvidence = { hasFlags: boolean; tcpRows: number };

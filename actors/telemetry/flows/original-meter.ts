@@ -4,8 +4,8 @@
  */
 import { PADDING_BYTES } from '#proto/features.ts';
 import { F } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 
-const TCP = 6;
 /** A segment of this size may be full, so that the next one continues the same message. */
 const FULL_BYTES_MIN = 1_200;
 
