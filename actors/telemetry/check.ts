@@ -8,7 +8,7 @@ import {
   type TopologyWarn,
 } from '#runtime/topology/view.ts';
 import { config, type SourceConfig, type TelemetryConfig } from './config.ts';
-import { isPackedLog, usableFiles } from './inspect.ts';
+import { usableFiles } from './inspect.ts';
 import { logFault } from './logs/rotation.ts';
 import { isRecording } from './recording.ts';
 
@@ -40,7 +40,7 @@ const limitsIn = (topology: TopologyView): readonly { name: string; batches: num
 const batchWarnings = (topology: TopologyView): readonly CheckMessage[] =>
   actorsOf(topology, 'telemetry').flatMap((actor) => {
     const { source, batchesInFlightMax } = actor.config as TelemetryConfig;
-    if (isRecording(source, []) || isPackedLog(source)) return [];
+    if (isRecording(source, [])) return [];
     return limitsIn(topology)
       .filter(({ batches }) => batches < batchesInFlightMax)
       .map(({ name, batches }) => ({

@@ -9,7 +9,7 @@ import { codeOf, firstBytes, longerHeads, type SourceFile, sourceFiles } from '.
 import { headerFault } from './flows/header.ts';
 import { foreignFault, isText } from './foreign.ts';
 import { firstTimeOf } from './stray-times.ts';
-import { PACKED } from './unpacking/unpacking.ts';
+import { PACKED } from './unpacking/ending.ts';
 
 export type FileSource = Extract<SourceConfig, { kind: 'pcap' | 'flows' }>;
 type Kind = FileSource['kind'];
@@ -157,10 +157,6 @@ export const usableFiles = (source: {
   if (skipped.length === 1) return err(first);
   return err(`no file in ${path.resolve(source.path)} can be read, the first one: ${first}`);
 };
-
-/** A compressed log is read once, whatever `follow` says. */
-export const isPackedLog = (source: SourceConfig): boolean =>
-  'follow' in source && PACKED.test(source.path);
 
 const REORDER_US = 1e6;
 

@@ -6,7 +6,7 @@ import { type Account, uselessness } from './account.ts';
 import type { SourceConfig, TelemetryConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
 import type { SourceFile } from './files.ts';
-import { type FileSource, type InputFile, isPackedLog, usableFiles } from './inspect.ts';
+import { type FileSource, type InputFile, usableFiles } from './inspect.ts';
 import { openerOf } from './opening.ts';
 import {
   afterFile,
@@ -72,7 +72,7 @@ const captureOf = (source: SourceConfig, file: SourceFile | undefined): string =
 
 const beginningOf = (source: SourceConfig, file: InputFile | undefined) => ({
   capture: captureOf(source, file),
-  isRecorded: isPackedLog(source) || isRecording(source, file === undefined ? [] : [file]),
+  isRecorded: isRecording(source, file === undefined ? [] : [file]),
 });
 
 const filesOf = (source: FileSource, port: IoPort<Self>): readonly InputFile[] => {

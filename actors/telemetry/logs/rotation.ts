@@ -18,7 +18,7 @@ import { z } from 'zod';
 import type { LogConfig } from '../config.ts';
 import { byName, codeOf, describeFile, firstBytes, openBytes, type SourceFile } from '../files.ts';
 import { familyOf } from '../inspect.ts';
-import { PACKED } from '../unpacking/unpacking.ts';
+import { PACKED } from '../unpacking/ending.ts';
 import { currentOf, DATE, isSeries, periodsOf, seriesFault } from './series.ts';
 
 const place = z.strictObject({

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { byName } from '../files.ts';
-import { PACKED } from '../unpacking/unpacking.ts';
+import { PACKED } from '../unpacking/ending.ts';
 
 /** A date that begins with its year, and may go on with a time. Such dates sort as text. */
 export const DATE = /(?<!\d)20\d\d(?:[-_.:T]?\d\d){2,5}(?!\d)/;

@@ -4,9 +4,6 @@ import type { Chunks } from './through.ts';
 
 export type Packing = 'gzip' | 'zstd' | 'xz';
 
-/** The ending that compression adds to a file's name. */
-export const PACKED = /\.(?:gz|zst|xz)$/;
-
 /** Enough bytes to recognise every compression format. */
 export const PACKING_BYTES = 6;
 
