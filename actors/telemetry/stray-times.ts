@@ -5,7 +5,8 @@
  */
 import { FLOW, PACKET } from '#proto/flow-batch.ts';
 
-export const YEAR_US = 365 * 86_400e6;
+const DAY_US = 86_400e6;
+export const YEAR_US = 365 * DAY_US;
 
 export type Timed = {
   /** The size of a record and the offsets of its timestamps. The first timestamp is checked, and the others shift with it. */
@@ -89,6 +90,18 @@ export const correctStrays = (
     }
   }
   return count;
+};
+
+/**
+ * Whether a record of a stream, whose successor may be long in coming, is from the future. `knownUs` is the stream's time so far, or 0,
+ * and `now` gives Unix ms. A wrong time zone explains up to a day, and a silence explains no time after the present.
+ */
+export const isAhead = (us: number, knownUs: number, now: () => number): boolean => {
+  if (knownUs === 0) return us > now() * 1e3 + YEAR_US;
+  if (us <= knownUs + DAY_US) return false;
+  const limitUs = now() * 1e3 + DAY_US;
+  // Our clock says nothing about a stream that is already ahead of it.
+  return us > knownUs + YEAR_US || (us > limitUs && knownUs <= limitUs);
 };
 
 /** The warning of a source that has no end at which to count its strays. */

@@ -3,9 +3,10 @@ import { countReason, type Reasons } from '../account.ts';
 import type { LogConfig } from '../config.ts';
 import type { FlowRecord } from '../exporters/record.ts';
 import type { Reporter } from '../step.ts';
+import { isAhead } from '../stray-times.ts';
 import { isDone, numberLine } from './backlog.ts';
 import type { Log } from './following.ts';
-import { isFlow, isTlsHandshake, type TlsHandshake } from './format.ts';
+import { isFlow, isTlsHandshake, type TlsHandshake, type Told } from './format.ts';
 import type { LogLine } from './lines.ts';
 import { isUnclosed, type Order, type Timed } from './order.ts';
 import { awaitConnection, type TlsHandshakes } from './tls.ts';
@@ -24,6 +25,8 @@ export type Counts = { lines: number; other: number; malformed: number };
 export type Entries = {
   readonly source: LogConfig;
   readonly report: Reporter;
+  /** Unix ms. */
+  readonly now: () => number;
   readonly order: Order<LoggedFlow>;
   readonly handshakes: TlsHandshakes;
   readonly reasons: Reasons;
@@ -48,6 +51,19 @@ const leaveOut = ({ counts, reasons, isNews, report }: Entries, log: Log, why: s
 
 export type Entry = LoggedFlow | TlsHandshake;
 
+/**
+ * A line from the future would make the lines after it late, and would hold back the rest of a companion log. A clock that was really
+ * set forward costs one line, because the next is compared with this one.
+ */
+const parse = ({ order, now }: Entries, log: Log, text: string | undefined): Told => {
+  if (text === undefined) return { fault: 'it is longer than 1 MiB' };
+  const told = log.format.line(text);
+  if (!isFlow(told) && !isTlsHandshake(told)) return told;
+  const knownUs = Math.max(log.lastUs, order.newestUs());
+  log.lastUs = told.lastUs;
+  return isAhead(told.lastUs, knownUs, now) ? { fault: 'its time is far in the future' } : told;
+};
+
 /** Parses the next line. Returns undefined if it has nothing usable, or if the previous run has already analysed it. */
 export const read = (entries: Entries, log: Log, { text, end }: LogLine): Entry | undefined => {
   const { counts, source } = entries;
@@ -55,7 +71,7 @@ export const read = (entries: Entries, log: Log, { text, end }: LogLine): Entry 
   const line = numberLine(backlog, offset);
   log.end = end;
   if (text?.trim() === '') return undefined;
-  const told = text === undefined ? { fault: 'it is longer than 1 MiB' } : log.format.line(text);
+  const told = parse(entries, log, text);
   const isOld = isDone(backlog, line, isFlow(told) ? told.lastUs : 0);
   if (!isOld) counts.lines += 1;
   if (isTlsHandshake(told)) {

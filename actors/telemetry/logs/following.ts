@@ -42,6 +42,8 @@ export type Log = {
   failedAt: number | undefined;
   /** The log has been replaced by a longer copy of itself, as rsync does each time. */
   isMirrored: boolean;
+  /** The time of the last line that had one, in Unix us, even if it was left out; 0 = none. */
+  lastUs: number;
 };
 
 export const logOf = (
@@ -57,6 +59,7 @@ export const logOf = (
   isLast: false,
   failedAt: undefined,
   isMirrored: false,
+  lastUs: 0,
 });
 
 export type Following = {

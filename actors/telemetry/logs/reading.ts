@@ -227,7 +227,7 @@ export const logReading = (
   const how: Following = { source, report, signal: closed.signal, everyMs: batchDelayMs, now };
   const positions = parsePositions(mark.after);
   const entries: Entries = {
-    ...{ source, report, handshakes: newLru(), reasons: new Map(), flows: 0, newestUs: 0 },
+    ...{ source, report, now, handshakes: newLru(), reasons: new Map(), flows: 0, newestUs: 0 },
     isNews: onceAnHour(now),
     order: orderOf(source.waitS, source.flowsMax, (text) => {
       if (entries.isNews(text)) report.log('warn', text, { log: source.path });
