@@ -119,7 +119,9 @@ export const openerOf = async (
       const labels: LabelTable = [];
       const badStart: BadStart = { rows: 0, reasons: new Map() };
       return (at) =>
-        tableReading(source, at.table ?? { rows: 0 }, batchMax, labels, port, badStart);
+        tableReading(source, at.table ?? { rows: 0 }, batchMax, labels, port, badStart, () =>
+          port.now(),
+        );
     }
     case 'zeek':
     case 'eve':

@@ -176,6 +176,21 @@ describe.skipIf(!hasPostgres)(`an unusual table of flows ${NEEDS_POSTGRES}`, () 
     expect(reader.log.filter((line) => line.includes('more than a year'))).toHaveLength(1);
   });
 
+  test('a lone first row from the future does not set the time of a growing table', async () => {
+    await fillFlowTable(server, 'early', 1);
+    await server.execute("UPDATE early SET timestamp = now() + '9 years'");
+    const source = { kind: 'postgres', url: server.url, table: 'early', pollMs: 100 };
+    const nowMs = Date.now();
+    const reader = await telemetryReader(logFolder(), source, undefined, () => nowMs);
+    onTestFinished(() => reader.adapter.close?.());
+    await reader.read(({ batch }) => {
+      if (batch.shape !== 'rows') throw new Error('packets');
+      expect(FLOW.get.firstUs(recordsOf(batch.columns), 0)).toBe(nowMs * 1e3);
+      return 'stop';
+    });
+    expect(reader.log.filter((line) => line.includes('more than a year'))).toHaveLength(1);
+  });
+
   test('one damaged number among a few rows costs only its row', async () => {
     await fillFlowTable(server, 'few', 3);
     await server.execute(`ALTER TABLE few ALTER flow_byts_s TYPE TEXT;

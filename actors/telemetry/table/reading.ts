@@ -4,7 +4,7 @@
  * byte. A growing table is one stream, so that the engines keep their state.
  */
 import { pause } from '#native/pause.ts';
-import { bytesOf, recordsOf } from '#proto/flow-batch.ts';
+import { bytesOf, FLOW, recordsOf } from '#proto/flow-batch.ts';
 import { ok } from '#proto/result.ts';
 import { type Account, countReason, mostOf, onceAnHour, type Reasons } from '../account.ts';
 import type { PostgresConfig } from '../config.ts';
@@ -14,7 +14,14 @@ import { type Notation, type Survey, surveyOf, UNIT_ROWS } from '../flows/survey
 import type { TableMark } from '../position.ts';
 import { isStream } from '../recording.ts';
 import { isSampled, type Reading, type Reporter, type Step } from '../step.ts';
-import { correctStrays, newTimeline, ROW_TIMES, STRAY_ROW, type Timeline } from '../stray-times.ts';
+import {
+  correctStrays,
+  isAhead,
+  newTimeline,
+  ROW_TIMES,
+  STRAY_ROW,
+  type Timeline,
+} from '../stray-times.ts';
 import { openPages, type Page, type Pages } from './pages.ts';
 
 /** The unbroken run of malformed rows with which a table begins. It may span segments. */
@@ -29,6 +36,8 @@ type Segment = {
   readonly closed: AbortController;
   readonly flaws: Flaws;
   readonly timeline: Timeline;
+  /** Unix ms. */
+  readonly now: () => number;
   /** Whether a reason for leaving a row out is to be logged, however many rows were left out before. */
   readonly isNews: (why: string) => boolean;
   mark: TableMark;
@@ -102,10 +111,16 @@ const accountOf = ({ rows, reasons }: BadStart): Account => ({
   why: mostOf(reasons, rows),
 });
 
-const takeCorrected = ({ writer, timeline, isNews, report, source }: Segment): RowBatch => {
+const takeCorrected = ({ writer, timeline, isNews, report, source, now }: Segment): RowBatch => {
   const rows = writer.take();
   const { strays } = timeline;
-  correctStrays(timeline, recordsOf(rows.columns), rows.count, false);
+  const view = recordsOf(rows.columns);
+  // It takes two rows to outvote the first. If a poll has found fewer, the present serves as its neighbour.
+  const isAlone = Number.isNaN(timeline.lastUs) && (rows.count === 1 || rows.count === 2);
+  if (isAlone && isStream(source) && isAhead(FLOW.get.firstUs(view, 0), 0, now)) {
+    timeline.lastUs = now() * 1e3;
+  }
+  correctStrays(timeline, view, rows.count, false);
   if (timeline.strays > strays && isNews(STRAY_ROW)) {
     report.log('warn', STRAY_ROW, { table: source.table });
   }
@@ -172,12 +187,13 @@ export const tableReading = (
   labels: LabelTable,
   report: Reporter,
   badStart: BadStart,
+  now: () => number,
 ): Reading => {
   const closed = new AbortController();
   const pages = openPages(source, report);
   const writer = rowWriter(0, batchMax, labels);
   const segment: Segment = {
-    ...{ source, pages, writer, report, closed, mark, badStart },
+    ...{ source, pages, writer, report, closed, mark, badStart, now },
     ...{ taken: 0, malformed: 0, notation: undefined, isNotationKnown: false },
     flaws: flawsOf(source.table, report),
     timeline: newTimeline(ROW_TIMES),
