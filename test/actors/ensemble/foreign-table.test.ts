@@ -140,6 +140,20 @@ test('requests in pieces are slow requests, and whole ones to a server that hang
   expect(await verdictsOn(asking(200))).toEqual([]);
   expect(await verdictsOn(asking(1_460, 200))).toEqual([]);
   expect(await verdictsOn(asking(250, 60))).toEqual([]);
+  // This is a long poll with a body and TCP keep-alives.
+  expect(await verdictsOn(asking(250, 60, 0, 0, 0))).toEqual([]);
+});
+
+test('a long poll whose request takes three segments is no slow request', async () => {
+  const sent = [250, 60, 20].flatMap((bytes): Sent[] => [
+    ['client', ack, bytes],
+    ['server', ack],
+  ]);
+  const polls = sessions(100, 1, 80, ...sent).map((one, k) => ({
+    ...{ ...one, sequence: k },
+    timeUs: one.timeUs + (one.flags === (fin | ack) ? 30e6 : 0),
+  }));
+  expect(await verdictsOn(polls)).toEqual([]);
 });
 
 test('callbacks show in whole seconds, and a stream of connections is none', async () => {
