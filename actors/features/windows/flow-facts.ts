@@ -104,6 +104,13 @@ const mayBeProbe = (at: (feature: number) => number): boolean =>
   at(F.syn_flag_cnt) === 0 &&
   (at(F.tot_bwd_pkts) > 0 || !(at(F.rst_flag_cnt) > 0));
 
+/**
+ * A table's row may begin with a SYN-ACK, which is no attempt. Some tools name its sender as the source, and others its receiver, which
+ * may have sent nothing.
+ */
+const isOfSynAck = (at: (feature: number) => number): boolean =>
+  at(F.tot_fwd_pkts) === 0 || (at(F.tot_bwd_pkts) === 0 && at(F.ack_flag_cnt) > 0);
+
 /** The longest span over which floods are counted. */
 const RECENT_S = 10;
 
@@ -201,6 +208,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const isMade = complete || isUncounted || (synAck && at(F.ack_flag_cnt) > 1 && mayBeHandshake);
   const isBare = backBytes === 0 || (!isExported && backBytes === PADDING_BYTES * backward);
   const refused = isTcp && isReset && isBare && foreBytes === 0;
+  const isTried = !isTcp || (begun && (isExported || !isOfSynAck(at)));
   const isProbe = isExported && strays > 0 && mayBeProbe(at);
   // A SYN flood from one port is a single flow, with more SYNs than any stack retransmits.
   const mayBeSyns = isExported || at(F.syn_flag_cnt) > SEGMENT_REPEATS_MAX;
@@ -223,7 +231,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     strays,
     mayGoOn: isTcp && !isExported && forward > 1,
     novelty,
-    syn: begun && !wentOn ? syns * novelty : 0,
+    syn: begun && forward !== 0 && !wentOn ? syns * novelty : 0,
     synAck,
     rst: backward > 0 ? known(at(F.rst_flag_cnt)) : 0,
     talked,
@@ -233,7 +241,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     isConnection:
       isMade || (wentOn && foreBytes > 0) || (isTcp && !begun && backward > 0 && !isReset),
     isRest: isExported && isTcp && at(F.syn_flag_cnt) === 0 && (isReset || at(F.ack_flag_cnt) > 0),
-    failed: gaveUp || isProbe || (!isMade && (backward === 0 || refused) && (!isTcp || begun)),
+    failed: gaveUp || isProbe || (!isMade && (backward === 0 || refused) && isTried),
     isUnanswered: backward === 0,
   };
 };

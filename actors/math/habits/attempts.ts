@@ -1,5 +1,5 @@
 /** Whether the source of a TCP flow really initiated it. The first host that a sensor sees is not always the client. */
-import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
+import { F, FEATURE_COUNT, FLOW, flowCloseReason, flowHandshake } from '#proto/flow-batch.ts';
 
 const { get } = FLOW;
 
@@ -11,9 +11,10 @@ export const isAttempt = (view: DataView, row: number, vectors: Float32Array): b
   const first = row * FEATURE_COUNT;
   const isAnswered = get.packets(view, row) > get.forwardPackets(view, row);
   if (flowHandshake(view, row) !== 'none') {
-    // An exporter may report a SYN-ACK separately from its SYN, as a flow that the server initiated.
-    const isExported = (get.marks(view, row) & FLOW_MARK.exported) !== 0;
-    return isAnswered || !isExported || !(vectors[first + F.ack_flag_cnt]! > 0);
+    if (flowCloseReason(view, row) !== 'row') return true;
+    if (get.forwardPackets(view, row) === 0) return false;
+    // An exporter or a table may report a SYN-ACK separately from its SYN, as a flow that the server initiated.
+    return isAnswered || !(vectors[first + F.ack_flag_cnt]! > 0);
   }
   if (vectors[first + F.syn_flag_cnt]! > 0 || get.payloadBytes(view, row) > 0) return false;
   const isReset = vectors[first + F.rst_flag_cnt]! > 0;

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { FlowBatch } from '#actors/features/meter/meter.ts';
 import type { Step } from '#actors/telemetry/step.ts';
-import { bytesOf, TCP_FLAG } from '#proto/flow-batch.ts';
+import { bytesOf, F, TCP_FLAG, vectorAt } from '#proto/flow-batch.ts';
+import { formatIp } from '#proto/ip.ts';
 import { foreignTable, stepsOfText, textOf } from '#test/lab/foreign-table.ts';
 import { type LabPacket, TCP } from '#test/lab/packet.ts';
 import { make, scenarioNamed } from '#test/lab/scenarios.ts';
@@ -214,4 +215,24 @@ test.each([
     sent.map((flags, k) => ({ ...one, flags, payload, timeUs: one.timeUs + k })),
   );
   expect(await verdictsOn(packets)).toEqual([]);
+});
+
+test.each([1, 7])('the victim of a flag flood is not accused (variant %i)', async (variant) => {
+  const { packets, attack } = make(scenarioNamed('flag-flood'), 'development', variant);
+  const steps = stepsOfText(textOf(foreignTable(packets, 1e6), 'ended'));
+  const { incidents } = await judge(steps, { ml: false });
+  const victim = formatIp(attack[0]!.to);
+  expect(incidents.map(({ source }) => source)).not.toContain(victim);
+  expect(incidents.map(({ target }) => target)).toContain(victim);
+});
+
+test('a server whose SYN-ACKs are rows of their own is no scanner', async () => {
+  const table = foreignTable(
+    syns(300, 1, (round) => 2_000 + round),
+    1e6,
+  );
+  for (const { count, vectors } of table) {
+    for (let row = 0; row < count; row += 1) vectorAt(vectors, row)[F.ack_flag_cnt] = 1;
+  }
+  expect((await judge(stepsOfText(textOf(table, 'ended')), { ml: false })).incidents).toEqual([]);
 });
