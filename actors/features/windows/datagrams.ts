@@ -22,6 +22,7 @@ import { silenceWeight } from './one-way.ts';
 import { isSought, isToSearcher, noteSearch } from './searches.ts';
 import type { Segment } from './segment.ts';
 import { followStandIn } from './stand-ins.ts';
+import { followsSetup } from './stream-setups.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
@@ -118,7 +119,10 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
   if (isToSubnet(windows.segment, view)) noteSearch(windows, true);
   const isStream = continuesStream(windows, turn);
   const ofCall = isStream && followCall(windows, view, turn) ? CALL_WEIGHT : 1;
-  const isWanted = (isStream && isStreamUnderWay(windows, view, turn)) || isMutual(windows);
+  const isWanted =
+    (isStream && isStreamUnderWay(windows, view, turn)) ||
+    isMutual(windows) ||
+    followsSetup(windows);
   // A stream keeps its lowest weight, because it may last for days and the reason for that weight expires after an hour.
   const lightest = isWanted ? CALLED_WEIGHT : weights[turn.at + E.lightest] || 1;
   const ofEnds = weightOfEnds(windows, view, turn);

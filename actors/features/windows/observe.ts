@@ -49,6 +49,7 @@ import { readSegment, type Segment } from './segment.ts';
 import { noteClient, noteOvertaken, noteUnproven } from './shared-address.ts';
 import { noteFailure, noteSuccess } from './shedding.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
+import { noteSetup } from './stream-setups.ts';
 import { followStun } from './stun-servers.ts';
 import { countSyn } from './syns.ts';
 import { isRequest, isWeb, type Turn } from './turn.ts';
@@ -350,6 +351,7 @@ const converse = (
   if (p.isFragment) expectFragments(windows, view, turn);
   if (turn.completed) noteConnection(windows, view, true);
   else noteUnprovenCall(windows, view, turn);
+  if (p.protocol === TCP) noteSetup(windows, turn);
   noteLongService(windows, view, turn);
   if (isRefusalUnasked(windows, turn, sender, receiver)) return countRefusalUnasked(windows, view);
   // A seeming answer may turn out to be a late request, which then counts as one.

@@ -87,7 +87,7 @@ export type Windows = {
   readonly lostNames: Acquaintances;
   /** Ports that have sent to a multicast group. Many programs use a new one each time, which would crowd out `services`. */
   readonly searches: Acquaintances;
-  /** Unanswered datagrams of BFD and conntrackd. A spoofed flood of them replaces all entries, so they have their own table. */
+  /** Unanswered datagrams of BFD and conntrackd, and partly seen setups of streams. A spoofed flood of them replaces all entries, so they have their own table. */
   readonly counterparts: Acquaintances;
   readonly routines: Routines;
   readonly fragments: Fragments;

@@ -76,6 +76,35 @@ test.each([[[1]], [[0, 1]], [[0, 1, 2]]])(
   },
 );
 
+const unansweredAfter = (setup: readonly Packet[], ends: typeof back): number => {
+  const stream = Array.from({ length: 200 }, (_, i) => {
+    const ports = { fromPort: 40_000, toPort: 40_002 };
+    return { ...ends, ...ports, atMs: 2_000 + i, protocol: 17, flags: 0, payload: 900 };
+  });
+  const windows = windowsOf([...setup, ...stream]);
+  return lastWindow(windows, 'destination', ends.to, 1_000).of('unansweredUdp');
+};
+
+test('nor are they without any three packets of that call', () => {
+  const all = [...CLIENT_FIRST.keys()];
+  const losses = Array.from({ length: 2 ** all.length }, (_, bits) =>
+    all.filter((i) => (bits >> i) % 2 === 1),
+  ).filter(({ length }) => length <= 3);
+  const floods = losses.filter((lost) => unansweredAfter(without(CLIENT_FIRST, lost), back) > 1);
+  expect(floods).toEqual([]);
+});
+
+test.each([
+  ['server', back, out],
+  ['client', out, back],
+])('a flood counts in full if its sender poses as the %s of such a call', (_, ends, reverse) => {
+  const own = CLIENT_FIRST.slice(1).filter(({ from }) => from === ends.from);
+  for (const lost of [[], [0]]) {
+    const setup = without([...own, own.at(-1)!, { ...reverse, flags: RST | ACK }], lost);
+    expect(unansweredAfter(setup, ends)).toBe(200);
+  }
+});
+
 /** A check that a port is open, where the copies of the server's packets arrive after all those of the client. */
 const overtaken = (endFlags: number, acknowledgement: number): Packet[] =>
   without(
