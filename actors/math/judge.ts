@@ -268,6 +268,24 @@ const noteMinute = (memory: Memory, view: DataView, row: number): void => {
 const mayBeMistyped = (own: Baseline, view: DataView, row: number): boolean =>
   get.authSessions(view, row) <= MISTYPED_MAX.inRow && own.refusedInMinute <= MISTYPED_MAX.inMinute;
 
+/**
+ * A game that asks a list of servers is far from its baseline, although most of them answer. Such a rise scores at most 0.75, so that
+ * the count of a rule decides. A failed attempt is in `unansweredOf` twice: as a packet and as a pair.
+ */
+const ANSWERED_LIMITS_MAX = 2;
+
+const areQueriesAnswered = (view: DataView, row: number): boolean =>
+  get.failedTcpPairs(view, row) === 0 &&
+  2 * get.udpPackets(view, row) > get.flows(view, row) &&
+  Math.max(unansweredOf(view, row), 2 * get.failedPairs(view, row)) < get.flows(view, row);
+
+/** The highest multiple of its limit that a deviation may score. */
+const ceilingOf = (threat: Threat, own: Baseline, view: DataView, row: number): number => {
+  if (threat === 'brute_force' && mayBeMistyped(own, view, row)) return 1;
+  if (threat === 'port_scan' && areQueriesAnswered(view, row)) return ANSWERED_LIMITS_MAX;
+  return Number.POSITIVE_INFINITY;
+};
+
 const judgeWindow = (
   config: MathConfig,
   memory: Memory,
@@ -310,9 +328,7 @@ const judgeWindow = (
     for (const [threat, speech] of SPEECHES[side]) {
       if (!speech.spanMs.includes(spanMs)) continue;
       const strength = strengthOf(config, baseline, z, speech);
-      if (threat === 'brute_force' && mayBeMistyped(own, view, row)) {
-        strength.multiple = Math.min(1, strength.multiple);
-      }
+      strength.multiple = Math.min(ceilingOf(threat, own, view, row), strength.multiple);
       if (strength.multiple >= 1) far = true;
       // With the shared baseline, the engine abstains unless the window reaches a limit.
       if (ripe || strength.multiple >= 1) {
