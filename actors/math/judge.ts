@@ -273,9 +273,12 @@ const mayBeMistyped = (own: Baseline, view: DataView, row: number): boolean =>
  * the count of a rule decides. A failed attempt is in `unansweredOf` twice: as a packet and as a pair.
  */
 const ANSWERED_LIMITS_MAX = 2;
+/** Any scanner can get answers from its resolver, so they excuse only this many failures. */
+const ANSWERED_FAILURES_MAX = 100;
 
 const areQueriesAnswered = (view: DataView, row: number): boolean =>
   get.failedTcpPairs(view, row) === 0 &&
+  get.failedPairs(view, row) <= ANSWERED_FAILURES_MAX &&
   2 * get.udpPackets(view, row) > get.flows(view, row) &&
   Math.max(unansweredOf(view, row), 2 * get.failedPairs(view, row)) < get.flows(view, row);
 

@@ -1,6 +1,6 @@
 /** A game asks many servers at once. Several of them share a host, so a host that is gone looks like a small vertical scan. */
 import { expect, test } from 'vitest';
-import type { Scene } from '#test/lab/scene.ts';
+import { address, type Scene } from '#test/lab/scene.ts';
 import { ask } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
@@ -36,4 +36,20 @@ test('the same failures are a scan if few queries are answered', async () => {
 
 test('answered queries do not hide a larger scan', async () => {
   expect(await threatsOf(14, 16)).toEqual(['port_scan']);
+});
+
+test('the answers of one server do not hide a scan of other hosts', async () => {
+  const make = (scene: Scene): void => {
+    const query = (atS: number, host: string, port: number, answer: number): void => {
+      const ends = { client: address('10.0.0.9'), server: address(`10.0.${host}`), port };
+      ask(scene, { ...ends, atUs: scene.beganUs + atS * 1e6 }, 25, answer);
+    };
+    for (let i = 0; i < 240; i += 1) query(i * 0.4, '0.2', 5_683, 200);
+    for (let i = 0; i < 360; i += 1) query(108 + i / 200, '0.2', 53, 200);
+    for (let i = 0; i < 240; i += 1)
+      query(110 + i / 100, `1.${1 + (i % 20)}`, 100 + Math.floor(i / 20), 0);
+  };
+  const scenario = { name: 's', class: 'benign', views: { oneWay: false, v6: false }, make };
+  const { incidents } = await judgeVariant(scenario, 'development', 1, false);
+  expect(incidents.map(({ threat }) => threat)).toEqual(['port_scan']);
 });
