@@ -20,6 +20,8 @@ type Swarm = {
   older?: number;
   /** How many of both did not answer. */
   silent: number;
+  /** For the silent ones of `peers`, the port that did not answer. Habits that an earlier version saved lack them. */
+  silentPorts?: Map<string, number>;
   /** The host has used a file-sharing protocol since `sinceS`. */
   isSharer: boolean;
 };
@@ -64,13 +66,23 @@ export const swarm = (
   now.isSharer ||= (get.doubts(view, row) & DOUBT.shares) !== 0;
   if (now.isSharer) return undefined;
   const target = digitsAt(view, row * size + offset.destination);
+  const port = get.destinationPort(view, row);
+  const isSilent = get.forwardPackets(view, row) === get.packets(view, row);
+  now.silentPorts ??= new Map();
   if (!now.peers.includes(target)) {
     if (now.peers.length >= PEERS_KEPT) {
       now.older = (now.older ?? 0) + 1;
-      now.peers.shift();
+      now.silentPorts.delete(now.peers.shift()!);
     }
     now.peers.push(target);
-    if (get.forwardPackets(view, row) === get.packets(view, row)) now.silent += 1;
+    if (isSilent) {
+      now.silent += 1;
+      now.silentPorts.set(target, port);
+    }
+  } else if (!isSilent && (now.silentPorts.get(target) ?? port) !== port) {
+    // A bot has one port. This host has several servers, as for a game, and only some are down.
+    now.silent -= 1;
+    now.silentPorts.delete(target);
   }
   // The share is that of the whole hour, because all the newest peers of a busy host are silent when its uplink fails.
   const all = now.peers.length + (now.older ?? 0);
