@@ -16,6 +16,8 @@ import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 type Asked = {
   sinceS: number;
   failed: number[];
+  /** How many of `failed` were open, so that it was the client which left the handshake unfinished. */
+  open: number;
   readonly served: number[];
   before: readonly number[];
 };
@@ -38,6 +40,7 @@ export const PORTS_IN_VAIN = 15;
 const PORT_MAX = 10_000;
 /** A program that looks for its server on several ports succeeds on some of them. */
 const SERVED_SHARE_MAX = 0.5;
+const OPEN_SHARE_MAX = 0.5;
 const SERVED_MAX = 64;
 /** The list of failed ports can outweigh SERVED_MAX served ones but no more, so a client of more ports is never accused. */
 const KEPT = { served: SERVED_MAX + 1, failed: SERVED_MAX / SERVED_SHARE_MAX } as const;
@@ -75,6 +78,12 @@ const isToOwnClient = (
   return activeS !== undefined && Math.abs(get.firstUs(view, row) / 1e6 - activeS) <= IDLE_MAX_S;
 };
 
+/** Exporters count a SYN once for each direction. In packets the client may have repeated its own, but a refusal offers no window. */
+const hasSynAck = (view: DataView, row: number, vectors: Float32Array): boolean =>
+  get.packets(view, row) > get.forwardPackets(view, row) &&
+  vectors[row * FEATURE_COUNT + F.syn_flag_cnt]! >= 2 &&
+  vectors[row * FEATURE_COUNT + F.init_bwd_win_byts] !== 0;
+
 /** Returns the number of ports that the source failed to reach on this target within an hour, if it reaches the limit. */
 export const tryPort = (
   inVain: InVain,
@@ -99,22 +108,26 @@ export const tryPort = (
   const asked = keptAt(
     pairs,
     key,
-    (): Asked => ({ sinceS: atS, failed: [], served: [], before: [] }),
+    (): Asked => ({ sinceS: atS, failed: [], open: 0, served: [], before: [] }),
   );
   if (Math.abs(atS - asked.sinceS) > HOUR_S) {
     asked.before = Math.abs(atS - asked.sinceS) > HOUR_S + PAUSE_MAX_S ? [] : asked.failed;
     asked.sinceS = atS;
     asked.failed = [];
+    asked.open = 0;
     asked.served.length = 0;
   }
   const ports = isServed ? asked.served : asked.failed;
   const isNew = ports.length < (isServed ? KEPT.served : KEPT.failed) && !ports.includes(port);
   if (isNew) ports.push(port);
+  if (isNew && !isServed && hasSynAck(view, row, vectors)) asked.open += 1;
   if (isServed || asked.failed.length < 2) return undefined;
   settleAt(pairs, key);
   // An internal monitor keeps trying the same dead ports, which tells it nothing new.
   const isInside = isInternalAt(home, view, at + offset.source, at + offset.destination);
   if (isInside && !isNew) return undefined;
+  // Half-open health checks find most of their ports open, and a scan finds few.
+  if (isInside && asked.open > OPEN_SHARE_MAX * asked.failed.length) return undefined;
   // A port that also accepted a connection does not count, because its service was only down for a while.
   const failed = asked.failed.filter(
     (one) => !asked.served.includes(one) && !(isInside && asked.before.includes(one)),
