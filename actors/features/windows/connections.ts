@@ -7,6 +7,7 @@ import { isIcmp } from '#proto/ip.ts';
 import { SNMP } from '#proto/service-ports.ts';
 import { CALLED_WEIGHT } from './acquaintances.ts';
 import { type Connections, E, ENTRY_WORDS, LOW_HALF, STATE } from './conversation.ts';
+import { expectEcho, followEcho } from './echoes.ts';
 import { OVERTAKEN_S_MAX } from './overtaken.ts';
 import type { Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
@@ -155,23 +156,8 @@ const begin = (
   // The only ICMP message that expects an answer is an echo request.
   turn.attempt = !isIcmp(p.protocol) || p.echoRequest;
   turn.unanswered = true;
+  if (p.echoRequest) expectEcho(table, at, p.payloadBytes);
   if (p.echoAnswer) table.words[at + E.beganWithReply] = 1;
-};
-
-/**
- * Stores the size of the newest echo request in `E.bytes`, and compares replies with it. If the first reply was seen before its request,
- * a larger one may belong to the next request, so its size waits in `E.answerBytes`.
- */
-const echo = ({ turn, words }: Connections, at: number, p: Segment): void => {
-  if (turn.fromInitiator) {
-    if (!p.echoRequest) return;
-    turn.isSwollen = words[at + E.answerBytes]! > p.payloadBytes;
-    words[at + E.answerBytes] = 0;
-    words[at + E.bytes] = p.payloadBytes;
-  } else if (p.echoAnswer && p.payloadBytes > words[at + E.bytes]!) {
-    if (words[at + E.beganWithReply] === 1) words[at + E.answerBytes] = p.payloadBytes;
-    else turn.isSwollen = true;
-  }
 };
 
 /** Follows logins over UDP. Each request replaces the stored login, so a rejection refers to the newest request. */
@@ -308,7 +294,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
     turn.seconds = p.second - table.words[at + E.firstSecond]!;
     return turn;
   }
-  if (p.protocol !== UDP) echo(table, at, p);
+  if (p.protocol !== UDP) followEcho(table, at, p);
   else logIn(table, at, p);
   if (!turn.fromInitiator && state === STATE.begun) {
     table.words[at + E.state] = STATE.answered;

@@ -100,6 +100,8 @@ export const E = {
   /** In the high half, the low 16 bits of the sequence number at which the first segment of the newest request ends. */
   firstEnd: 15,
 } as const;
+/** ICMP reuses these words for the sizes of its unanswered echo requests, newest first; 0 = none (echoes.ts). */
+export const OPEN_PINGS = [E.expected, E.answered, E.refusals, E.hello] as const;
 export const ENTRY_WORDS = 16;
 export const HALF_BITS = 16;
 export const LOW_HALF = 0xffff;
