@@ -131,9 +131,10 @@ const nameOf = (family: Family, heard: readonly Heard[], subject: Subject): Thre
 };
 
 /** The address that a drop would hit, which for C2 is the server. A window with several peers is no evidence against any one. */
-const suspectOf = (family: Family, { source, target, hasOtherPeers }: Subject): string => {
-  if (family.name !== 'malware_c2') return source;
-  return hasOtherPeers === true ? '' : target;
+const suspectOf = (family: Family, subject: Subject): string => {
+  if (family.name !== 'malware_c2') return subject.source;
+  // The receiver of an exploit is its victim, or a collector of logs that quote it.
+  return subject.hasOtherPeers === true || subject.hasOnlyExploits === true ? '' : subject.target;
 };
 
 /** `ml` must flag this many flows before its score counts for their window. */

@@ -15,6 +15,7 @@ import {
 } from '#proto/flow-batch.ts';
 import { isGroup } from '#proto/group-address.ts';
 import { type HomeNetworks, isNamed } from '#proto/home-networks.ts';
+import { intrusionsOf } from '#proto/intrusions.ts';
 import { formatCidr, formatIp, parseIp } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
 import { nameAt } from '#proto/known-addresses.ts';
@@ -53,6 +54,8 @@ export type Subject = {
   readonly hasOtherPeers?: boolean;
   /** The window has echo replies that are larger than their requests, as an ICMP tunnel does. */
   readonly hasSwollenEchoes?: boolean;
+  /** The window has exploit requests, and no sign that its peer controls the source. */
+  readonly hasOnlyExploits?: boolean;
   /** The failed logins are uncertain: they may be short sessions of a program, or be caused by an outdated password. */
   readonly isPresumed?: boolean;
   /** Several clients use the source's address: a NAT, a proxy, a resolver. */
@@ -247,6 +250,9 @@ const hasSoleReceiver = (view: DataView, row: number): boolean => {
   return get.topPeerShare(view, row) >= SOLE_SHARE && !isTunnelAside;
 };
 
+const areOnlyExploits = (counts: number): boolean =>
+  counts > 0 && intrusionsOf(counts, 'shells') + intrusionsOf(counts, 'loads') === 0;
+
 const hostSubject = (view: DataView, row: number): Subject => {
   const { get, address, size, offset } = WINDOW;
   const own = nameAt(view, row * size + offset.address);
@@ -267,6 +273,7 @@ const hostSubject = (view: DataView, row: number): Subject => {
     loginPort: loginPortOf(view, row),
     isByDatagram: get.datagramLogins(view, row) === 1,
     hasOtherPeers: peers > 1,
+    hasOnlyExploits: areOnlyExploits(get.intrusions(view, row)),
     hasSwollenEchoes: get.swollenEchoes(view, row) > 0,
     isPresumed: get.presumedLogins(view, row) !== LOGIN_DOUBT.none,
     isShared: get.sharedSource(view, row) === 1,

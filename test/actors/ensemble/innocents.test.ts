@@ -209,10 +209,12 @@ test.each([
   expect(incidents.map(({ target }) => target)).not.toContain(formatIp(BYSTANDER));
 });
 
-test('an exploit that is forged, or sent elsewhere, is no second engine against a server that its host polls', async () => {
+test('a reverse shell that is forged, or sent elsewhere, is no second engine against a server that its host polls', async () => {
   const host = address('10.0.0.9');
-  const exploit = (scene: Scene, server = INNOCENT): void => {
-    request(scene, connect(scene, host, 230, { server }), '/?a=../../../../etc/passwd');
+  const shell = (scene: Scene, server = INNOCENT): void => {
+    const line = connect(scene, host, 230, { server });
+    line.say('client', 47, "sh: can't access tty; job control turned off\n$ ");
+    line.say('server', 3, 'id\n');
   };
   const polling = (act: (scene: Scene) => void) => (scene: Scene) => {
     for (let i = 0; i < 30; i += 1) {
@@ -223,9 +225,9 @@ test('an exploit that is forged, or sent elsewhere, is no second engine against 
     }
     act(scene);
   };
-  const forged = (scene: Scene) => forge(scene, host, () => exploit(scene));
-  expect(await actionsOf(polling(exploit))).toContain('malware_c2 drop');
-  for (const act of [forged, (scene: Scene) => exploit(scene, OTHER)]) {
+  const forged = (scene: Scene) => forge(scene, host, () => shell(scene));
+  expect(await actionsOf(polling(shell))).toContain('malware_c2 drop');
+  for (const act of [forged, (scene: Scene) => shell(scene, OTHER)]) {
     expect(await actionsOf(polling(act))).toEqual(['malware_c2 rate_limit', 'malware_c2 none']);
   }
 });
