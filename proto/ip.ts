@@ -221,3 +221,4 @@ export const isEchoRequest = (protocol: number, type: number): boolean =>
 export const ARP_PROTOCOL = 255;
 
 export const TCP = 6;
+export const UDP = 17;

@@ -1,7 +1,7 @@
 /**
  * Translates the rule of a policy into rules of a firewall: addresses, protocols, ports, direction and effect. Pure.
  */
-import { ADDRESS_BYTES, type Address, type Cidr, familyOf, formatIp } from '#proto/ip.ts';
+import { ADDRESS_BYTES, type Address, type Cidr, familyOf, formatIp, TCP, UDP } from '#proto/ip.ts';
 import { type PolicyRule, RATE_LIMIT_PACKETS, targetNetworks } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
@@ -51,8 +51,6 @@ const PROTOCOLS: ReadonlyMap<string, number> = new Map([
 ]);
 const ICMP = 1;
 const ICMPV6 = 58;
-export const TCP = 6;
-export const UDP = 17;
 export const WITH_PORTS: ReadonlySet<number> = new Set([TCP, UDP, 33, 132, 136]);
 const EVERY_PROTOCOL: ReadonlySet<string> = new Set(['any', 'all', '*']);
 const PROTOCOL_MAX = 255;

@@ -3,9 +3,10 @@
  * that the operator gets the reason at once. The chain and every agent check it again. Pure.
  */
 import type { Genesis } from '#proto/genesis.ts';
+import { TCP, UDP } from '#proto/ip.ts';
 import { checkGuardrails, type GuardrailCode, type PolicyRule } from '#proto/policy.ts';
 import { err, ok, type Result, unreachable } from '#proto/result.ts';
-import { firewallRulesOf, protocolsOf, TCP, UDP, WITH_PORTS } from '../backends/firewall-rules.ts';
+import { firewallRulesOf, protocolsOf, WITH_PORTS } from '../backends/firewall-rules.ts';
 import type { EnforcerConfig } from '../config.ts';
 import { parseFailsafe } from '../guardrails/failsafe-ports.ts';
 import { agentLimits } from '../guardrails/never-block.ts';

@@ -3,12 +3,11 @@
  * meter remembers those that it has seen calling a high one. A long pause ends their flow, and the next one has no handshake.
  */
 import { PACKET, TCP_FLAG } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, TCP } from '#proto/ip.ts';
 import { holds, type Lru, newLru, touch } from '#proto/lru.ts';
 import { hashAddress, pair } from '../windows/sketch.ts';
 
 const { offset: P } = PACKET;
-const TCP = 6;
 const CALLERS_MAX = 8_192;
 
 /** The keys are hashes of a client, a server and the server's port. */

@@ -9,6 +9,7 @@ import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, PACKET, QUESTION } from '#proto/flow-batch.ts';
 import { type HomeNetworks, NO_NETWORKS } from '#proto/home-networks.ts';
+import { TCP } from '#proto/ip.ts';
 import { contextOfName, doubtsOfName } from '#proto/kinds-of-names.ts';
 import { holds, type Lru, newLru, peek, remove, sizeOf, touch } from '#proto/lru.ts';
 import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
@@ -18,7 +19,6 @@ import { S } from './state.ts';
 
 const { offset: P } = PACKET;
 
-const TCP = 6;
 const PLACES_MAX = 16_384;
 const CLIENTS_MAX = 8_192;
 /** A host that has looked up its own public address uses it within this time. */

@@ -18,6 +18,7 @@ import {
   TCP_FLAG,
 } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
+import { TCP, UDP } from '#proto/ip.ts';
 import { sizeOf } from '#proto/lru.ts';
 import { type Callers, hearAccept, isOfServer, newCallers } from './callers.ts';
 import {
@@ -78,8 +79,6 @@ export type Meter = {
 };
 
 const { offset: P, size: PACKET_BYTES } = PACKET;
-const TCP = 6;
-const UDP = 17;
 
 /** Finished flows are written into reused buffers. Each batch is a copy of the filled part. */
 type Out = {

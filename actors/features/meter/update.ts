@@ -1,5 +1,6 @@
 /** Adds one packet to the state of its flow. */
 import { FLOW_MARK, PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import { heedClues, heedPing, heedWords } from './clues.ts';
 import { heedServerName } from './introductions.ts';
 import { heedNumbers } from './missed.ts';
@@ -17,7 +18,6 @@ const BULK_GAP_US = 1_000_000;
 const SUBFLOW_GAP_US = 1_000_000;
 
 const ICMP = 1;
-const TCP = 6;
 const ICMPV6 = 58;
 /** Indexes in HANDSHAKES. */
 const SYN_SEEN = 1;

@@ -3,7 +3,7 @@
  * An evicted handshake is never completed, so the counts of handshakes are lower bounds.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { isIcmp } from '#proto/ip.ts';
+import { isIcmp, TCP, UDP } from '#proto/ip.ts';
 import { SNMP } from '#proto/service-ports.ts';
 import { CALLED_WEIGHT } from './acquaintances.ts';
 import { type Connections, E, ENTRY_WORDS, LOW_HALF, STATE } from './conversation.ts';
@@ -44,8 +44,6 @@ const isOver = (state: number | undefined): boolean =>
 
 /** A response that rejects a login has this value in place of a login hash. */
 const REFUSED = 1;
-const TCP = 6;
-const UDP = 17;
 
 /** The offset of a conversation in `words`, or -1 if it is not in the table. */
 const find = ({ prints, words }: Connections, set: number, print: number): number => {

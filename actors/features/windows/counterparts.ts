@@ -2,12 +2,13 @@
  * Some peers answer from another port than they listen on. Routers that watch their links (BFD, RFC 5881, 4) and firewalls that share
  * their state each send to the same port of the other, so the two directions look like two unanswered conversations.
  */
+
+import { UDP } from '#proto/ip.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';
 import { mix, pair } from './sketch.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
-const UDP = 17;
 /**
  * The ports of conntrackd and of BFD over one hop, several hops (RFC 5883) and bundled links (RFC 7130). Other ports are left out,
  * because an attacker can make a host send DNS or SIP requests, or spoof the servers that it asks anyway.

@@ -3,7 +3,7 @@
  * busy DNS server has hundreds of queries outstanding at any moment.
  */
 import { UNNUMBERED_STREAM } from '#proto/flow-batch.ts';
-import { isV4At } from '#proto/ip.ts';
+import { isV4At, UDP } from '#proto/ip.ts';
 import { isInternalAt } from '#proto/private-networks.ts';
 import {
   ACQUAINTED_WEIGHT,
@@ -55,8 +55,6 @@ export const isStreamUnderWay = (
     Math.abs(beganSecond - gaps.endSecond) <= UNDER_WAY_S && isOneHouse(segment, view);
   return beganSecond - firstSecond <= UNDER_WAY_S || isAfterGap;
 };
-
-const UDP = 17;
 
 /**
  * Whether the current datagram or flow seems to go to the broadcast address of a subnet at the sender's site. Netmasks are unknown,

@@ -2,7 +2,7 @@
  * A flow counts with one second's packets, but carpet bombing is summed over ten seconds. All pings of a sender to a host are one
  * flow, and so are datagrams between fixed ports. Their earlier seconds therefore count too.
  */
-import { isIcmp } from '#proto/ip.ts';
+import { isIcmp, UDP } from '#proto/ip.ts';
 import { isInternalAt } from '#proto/private-networks.ts';
 import { C, countAt, FINE, FINE_BUCKETS, plus, sumOf } from './counters.ts';
 import type { Facts } from './flow-facts.ts';
@@ -11,8 +11,6 @@ import { HOSTS_MIN } from './networks.ts';
 import type { Segment } from './segment.ts';
 import { mayBeStream } from './unanswered-flows.ts';
 import type { Windows } from './windows.ts';
-
-const UDP = 17;
 
 const hasNoCause = (p: Segment, facts: Facts): boolean => {
   // Later fragments have no ports, and may be part of a stream.

@@ -2,14 +2,12 @@
  * A success withdraws its port from a host's failures, although other peers may have failed there. Those would then count against the
  * remaining ports, and make a P2P client look like a scanner. So the port gets back the failure that it had before the attempt.
  */
-import { USER_PORT_FROM } from '#proto/ip.ts';
+import { TCP, USER_PORT_FROM } from '#proto/ip.ts';
 import { FAILED_PORTS, FAILED_TCP_PORTS, type Host } from './host.ts';
 import { hashOfPort } from './segment.ts';
 import { lastHit, mark } from './sketch.ts';
 import { leavesSite } from './uplink.ts';
 import type { Windows } from './windows.ts';
-
-const TCP = 6;
 
 /** Remembers the last failure at the port of the current attempt, if that may go to a peer on the Internet. */
 export const noteFailedPort = (

@@ -1,6 +1,6 @@
 /** Counts the failed attempts of a host, which no scan can avoid. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM, USER_PORT_FROM } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, TCP, UDP, USER_PORT_FROM } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
 import { DHCP_SERVER, WEB_PORTS } from '#proto/service-ports.ts';
 import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
@@ -17,9 +17,6 @@ import { hashOfPort, type Segment } from './segment.ts';
 import { mix, pair } from './sketch.ts';
 import { isWeb, type Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
-
-const TCP = 6;
-const UDP = 17;
 
 /** NetBIOS hosts broadcast their names from this port, in 68 bytes. The name table that amplifies is larger (RFC 1002, 4.2). */
 const NETBIOS = { port: 137, requestBytesMax: 68 } as const;

@@ -6,15 +6,20 @@ import { hasPresumedFlags, hidesOpenConnections, isOfLog } from '#proto/context.
 import { DOUBT } from '#proto/doubts.ts';
 import { PADDING_BYTES } from '#proto/features.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM, isIcmp, SEGMENT_REPEATS_MAX, USER_PORT_FROM } from '#proto/ip.ts';
+import {
+  CLIENT_PORT_FROM,
+  isIcmp,
+  SEGMENT_REPEATS_MAX,
+  TCP,
+  UDP,
+  USER_PORT_FROM,
+} from '#proto/ip.ts';
 import { WEB_PORTS } from '#proto/service-ports.ts';
 import { readControl, type Segment } from './segment.ts';
 import { hashAddress } from './sketch.ts';
 import { clearTurn, isWeb, type Turn } from './turn.ts';
 
 const ICMP = 1;
-const TCP = 6;
-const UDP = 17;
 
 export type Facts = {
   /** The initiator's volume. For an exported flow it is one second's share, because long flows are exported once a minute. */

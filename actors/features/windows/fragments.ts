@@ -3,7 +3,7 @@
  * of them a second. They weigh as much as the first fragment that the same host has just sent to the same receiver.
  */
 import { PACKET_MARK } from '#proto/flow-batch.ts';
-import { isIcmp } from '#proto/ip.ts';
+import { isIcmp, TCP, UDP } from '#proto/ip.ts';
 import { isInternalAt } from '#proto/private-networks.ts';
 import { IPSEC_NAT_PORT } from '#proto/service-ports.ts';
 import { type Connections, E, STATE } from './conversation.ts';
@@ -12,9 +12,6 @@ import type { Host } from './host.ts';
 import type { Segment } from './segment.ts';
 import { pair } from './sketch.ts';
 import type { Turn } from './turn.ts';
-
-const TCP = 6;
-const UDP = 17;
 
 /** Slots for the host pairs that send fragments at the same time. After a collision, a pair's fragments briefly count in full. */
 const PLACES = 1 << 12;

@@ -2,7 +2,7 @@
  * FTP opens a connection to another port for each file (RFC 959, 3.2). A firewall that does not know this makes them all fail, which
  * looks like a scan of ports. But each of them follows a command, or in active mode the server's reply.
  */
-import { USER_PORT_FROM } from '#proto/ip.ts';
+import { TCP, USER_PORT_FROM } from '#proto/ip.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';
 import type { Host } from './host.ts';
 import { hashOfPort, type Segment } from './segment.ts';
@@ -10,7 +10,6 @@ import { mix, pair, pairOfEquals } from './sketch.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
-const TCP = 6;
 export const FTP = 21;
 /** The most transfers that a client has at once. This also limits the exempt probes of a scanner that has logged in. */
 const DUE_MAX = 8;

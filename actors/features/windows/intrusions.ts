@@ -1,6 +1,7 @@
 /** Attributes exploits, and what their victims do next, to the host that is responsible. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { intrusionCode } from '#proto/intrusions.ts';
+import { UDP } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
 import { expose } from './exposed.ts';
 import { areKnownPeers } from './failures.ts';
@@ -19,7 +20,6 @@ const blame = (host: Host | undefined, code: number, print: number, second: numb
 /** An exploited server makes its outbound connection within this time. */
 const OBEYS_WITHIN_S = 5;
 
-const UDP = 17;
 const COMMANDS = intrusionCode('commands');
 const LOADS = intrusionCode('loads');
 const SHELLS = intrusionCode('shells');

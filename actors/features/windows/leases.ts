@@ -2,6 +2,8 @@
  * Counts DHCP requests, and whether the addresses are then used. All requests count towards one target, whichever server they go to,
  * because they drain the same address pool.
  */
+
+import { UDP } from '#proto/ip.ts';
 import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { C, plus } from './counters.ts';
 import type { Host } from './host.ts';
@@ -10,7 +12,6 @@ import { hashAddress } from './sketch.ts';
 import { isOwnAt } from './uplink.ts';
 import { open, type Windows } from './windows.ts';
 
-const UDP = 17;
 const DHCP_CLIENT = 68;
 
 const BROADCAST = new DataView(

@@ -1,5 +1,6 @@
 /** Recognises finished sessions that look like failed logins. */
 import { SPEECH } from '#proto/flow-batch.ts';
+import { UDP } from '#proto/ip.ts';
 import { acquaint, isOneHouse, RETRY_WEIGHT } from './acquaintances.ts';
 import { C, plus } from './counters.ts';
 import { isKept } from './failures.ts';
@@ -12,8 +13,6 @@ import { hasOneLogin, SSH_PREFACES } from './ssh-logins.ts';
 import { isTold } from './told-services.ts';
 import { isWeb, type Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
-
-const UDP = 17;
 
 /** In a failed SSH session, keys are exchanged and the server sends little afterwards (the heuristic of Zeek). */
 const SSH_KEYS_BYTES_MIN = 400;

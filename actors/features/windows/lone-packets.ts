@@ -10,6 +10,8 @@ import {
   isIcmp,
   isV4At,
   SEGMENT_REPEATS_MAX,
+  TCP,
+  UDP,
   USER_PORT_FROM,
 } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
@@ -29,8 +31,6 @@ import type { Segment } from './segment.ts';
 import { pair } from './sketch.ts';
 import type { Windows } from './windows.ts';
 
-const TCP = 6;
-const UDP = 17;
 const SCTP = 132;
 /** Most stacks add timestamps to this header, and Windows sends a byte in its keep-alives. */
 const BARE_HEADER_BYTES = 20;

@@ -3,6 +3,7 @@
  * strict firewall none of them answers. That is not a scan, because scanners use addresses instead of names.
  */
 import { PACKET } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
 import { namedNetworksAt } from '../meter/introductions.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';
@@ -10,7 +11,6 @@ import { mix, pair } from './sketch.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
-const TCP = 6;
 /**
  * The ports that clients reach by name: the web, and servers that relay mail and messages. Attempts on other ports count as probing,
  * even if the host was resolved by name.

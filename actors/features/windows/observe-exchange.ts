@@ -1,6 +1,7 @@
 /** Adds a request and its response to the windows, for logs that record them separately from their connection. */
 import { EXCHANGE, intrusionCodeOf } from '#proto/exchange.ts';
 import { FLOW, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import { noteAnswerSize } from './answer-sizes.ts';
 import { countBot } from './bots.ts';
 import { C, plus } from './counters.ts';
@@ -15,8 +16,6 @@ import { noteClient, noteUnanswered } from './shared-address.ts';
 import { noteTold } from './told-services.ts';
 import { clearTurn, isWeb, type Turn } from './turn.ts';
 import { burst, type Windows } from './windows.ts';
-
-const TCP = 6;
 
 /** Writes into `turn` what the packets of the request and of its answer would have done. */
 const readTurn = (turn: Turn, columns: DataView, row: number): void => {

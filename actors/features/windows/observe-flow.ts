@@ -4,7 +4,7 @@
  */
 import { hasPresumedFlags, isOfLog } from '#proto/context.ts';
 import { FLOW, type WindowSide } from '#proto/flow-batch.ts';
-import { isIcmp } from '#proto/ip.ts';
+import { isIcmp, TCP, UDP } from '#proto/ip.ts';
 import { delayOf, LATE_MAX_S } from '#proto/late-flows.ts';
 import { acquaint, areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
 import { countBot } from './bots.ts';
@@ -47,8 +47,6 @@ import { weighFlow } from './unanswered-flows.ts';
 import { isCutOff } from './uplink.ts';
 import { advance, burst, open, setBack, type Windows } from './windows.ts';
 
-const TCP = 6;
-const UDP = 17;
 const DNS = 53;
 
 const MINUTE_US = 60e6;

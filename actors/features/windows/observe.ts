@@ -1,6 +1,6 @@
 /** Adds one packet to the windows: its volume counts for its sender and its receiver, and its connection for the initiator. */
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
-import { ARP_PROTOCOL, isIcmp, isV4At } from '#proto/ip.ts';
+import { ARP_PROTOCOL, isIcmp, isV4At, TCP, UDP } from '#proto/ip.ts';
 import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { noteAnswerSize } from './answer-sizes.ts';
 import { handshakeTurns, isBare } from './bare-sessions.ts';
@@ -56,9 +56,6 @@ import { isRequest, isWeb, type Turn } from './turn.ts';
 import { countRefusalUnasked, isRefusalUnasked } from './unasked-refusals.ts';
 import { isCutOff } from './uplink.ts';
 import { advance, burst, open, type Windows } from './windows.ts';
-
-const TCP = 6;
-const UDP = 17;
 
 const isAnswer = (view: DataView, row: number): boolean =>
   (PACKET.get.question(view, row) & QUESTION.answer) !== 0;

@@ -2,7 +2,7 @@
  * Detects that the sensor sees only one direction of the traffic with other networks, because a mirror port copies only one or
  * routing is asymmetric. TCP reveals it, since connections continue without their other half. All datagrams then look unanswered.
  */
-import { CLIENT_PORT_FROM } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, TCP, UDP } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
 import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';
 import type { LoneTallies } from './lone-tallies.ts';
@@ -38,8 +38,6 @@ export const newBorder = (): Border => ({
   lone: undefined,
 });
 
-const TCP = 6;
-const UDP = 17;
 const PAIRS_MIN = 32;
 /** One-sided connections can be forged, but an attacker cannot hide the handshakes of other hosts from the sensor. */
 const SILENT_MIN_S = 60;

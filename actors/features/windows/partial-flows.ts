@@ -5,6 +5,7 @@
  * counts many times.
  */
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
+import { TCP, UDP } from '#proto/ip.ts';
 import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';
 import { C, FINE_BUCKETS, plus } from './counters.ts';
 import { isReflection } from './failures.ts';
@@ -14,8 +15,6 @@ import { ASKED_BY_ALL } from './one-way.ts';
 import { pair } from './sketch.ts';
 import { open, type Windows } from './windows.ts';
 
-const TCP = 6;
-const UDP = 17;
 const DNS = 53;
 const HTTP3 = 443;
 

@@ -2,6 +2,8 @@
  * ICMP errors tell a sender what happened to its packet (RFC 792: unreachable, time exceeded). A scanner gets hundreds of them and
  * has caused each one, so only those beyond a host's own failed packets count as a flood.
  */
+
+import { TCP } from '#proto/ip.ts';
 import { C, plus } from './counters.ts';
 import { countSender } from './dealings.ts';
 import type { Host } from './host.ts';
@@ -26,7 +28,6 @@ export const expectReports = (host: Host, packets: number): void => {
   host.reportsDue = Math.min(EXPECTED_OF_FLOWS_MAX, host.reportsDue + packets);
 };
 
-const TCP = 6;
 /** Hardly any path is too narrow for a packet of this size (RFC 8200, 5). */
 const FITTING_BYTES_MAX = 1_280;
 

@@ -4,6 +4,7 @@
  * succeed with more hosts on that port than they fail with.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { TCP, UDP } from '#proto/ip.ts';
 import { isInternalAt } from '#proto/private-networks.ts';
 import { type Acquaintances, acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { hashOfPort, type Segment } from './segment.ts';
@@ -20,9 +21,6 @@ const SETS = 1 << 14;
 const E = { print: 0, second: 1, rounds: 2, attempts: 3 } as const;
 const ENTRY_WORDS = 4;
 const SET_WORDS = WAYS * ENTRY_WORDS;
-
-const TCP = 6;
-const UDP = 17;
 
 /** A scanner repeats a probe that got no answer once or twice. */
 const ROUNDS_MIN = 4;

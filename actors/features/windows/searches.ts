@@ -2,12 +2,13 @@
  * A search for devices (SSDP, WS-Discovery, mDNS, CoAP) goes to a multicast group, and each device answers from its own address.
  * Those answers belong to no conversation, so they look unsolicited.
  */
+
+import { UDP } from '#proto/ip.ts';
 import { isInternalAt } from '#proto/private-networks.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';
 import { mix, pair } from './sketch.ts';
 import type { Windows } from './windows.ts';
 
-const UDP = 17;
 /** Replaces the port of a group to mean any port. */
 const ANY_PORT = 2 ** 16;
 /** The longest that a device may delay its answer (UPnP 1.0). A router may take far longer to report the next search. */

@@ -2,7 +2,7 @@
 import { DOUBT } from '#proto/doubts.ts';
 import { PACKET, PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { type HomeNetworks, NO_NETWORKS } from '#proto/home-networks.ts';
-import { isEchoRequest, isIcmp } from '#proto/ip.ts';
+import { isEchoRequest, isIcmp, TCP, UDP } from '#proto/ip.ts';
 import { hashAddress, mix } from './sketch.ts';
 
 export type Segment = {
@@ -91,8 +91,6 @@ const WEB_MARKS =
 const ICMP = 1;
 export const ICMP6 = 58;
 
-const TCP = 6;
-const UDP = 17;
 const SCTP = 132;
 const PROTOCOLS = 2 ** 18;
 

@@ -3,6 +3,7 @@
  * answer, so a SYN that gets a SYN-ACK is not exempt, unless it is a health check that resets the connection at once.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import { RETRY_WEIGHT } from './acquaintances.ts';
 import { C, plus } from './counters.ts';
 import { isPassedCheck, isServed } from './failures.ts';
@@ -12,7 +13,6 @@ import { addFresh } from './round-trips.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
-const TCP = 6;
 const { syn, ack } = TCP_FLAG;
 
 /** Counts the current packet, which has the SYN flag or resets a half-open connection. `port` is the service's port. */

@@ -1,5 +1,5 @@
 /** The weight of a UDP flow without a reported response. Long flows are exported in pieces, and each direction at its own time. */
-import { USER_PORT_FROM } from '#proto/ip.ts';
+import { UDP, USER_PORT_FROM } from '#proto/ip.ts';
 import {
   ACQUAINTED_WEIGHT,
   acquaint,
@@ -15,7 +15,6 @@ import { mix, pair } from './sketch.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
-const UDP = 17;
 /** Shorter flows are not remembered, because a flood of them would evict everything else. */
 const REMEMBERED_MIN_S = 2;
 /** A flow of at least this duration is presumed to be a piece of a longer one. */

@@ -11,7 +11,7 @@ import {
   flowCloseReason,
   flowHandshake,
 } from '#proto/flow-batch.ts';
-import { type Address, CLIENT_PORT_FROM } from '#proto/ip.ts';
+import { type Address, CLIENT_PORT_FROM, TCP, UDP } from '#proto/ip.ts';
 import { addressAt, digitsAt } from '#proto/known-addresses.ts';
 import { type Asks, asksOf } from './asks.ts';
 import { isAskedByTheClock } from './services.ts';
@@ -64,8 +64,6 @@ export type Contact = {
 };
 
 const DNS_PORT = 53;
-const TCP = 6;
-const UDP = 17;
 const { get, size, offset } = FLOW;
 const UNUSABLE = FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown | FLOW_MARK.oneWay;
 const MINUTE_US = 60e6;

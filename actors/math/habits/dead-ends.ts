@@ -6,6 +6,7 @@
 import { renew } from '#proto/bounded-map.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, flowHandshake } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
 import { type Lru, peek, touch } from '#proto/lru.ts';
 import { goesOut, type Home } from './home.ts';
@@ -16,7 +17,6 @@ export type DeadEnds = Lru<string, Map<string, number>>;
 const DEAD_ENDS_MIN = 2;
 const KEPT = 8;
 const HOUR_S = 3_600;
-const TCP = 6;
 const { get, size, offset } = FLOW;
 
 const isInVain = (view: DataView, row: number): boolean =>

@@ -8,6 +8,7 @@ import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { TCP } from '#proto/ip.ts';
 import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { type Fetches, isSoonAfter } from './after-program.ts';
 import { rhythmOf } from './callbacks.ts';
@@ -318,7 +319,6 @@ const add = (dealing: Dealing, contact: Contact): void => {
   if (ports.length < 2 && !ports.includes(contact.toPort)) ports.push(contact.toPort);
 };
 
-const TCP = 6;
 const SPEAKING = CLUE.unheard | CLUE.lone | CLUE.reports | CLUE.numbered;
 
 /**

@@ -5,6 +5,7 @@
  */
 
 import { CLUE } from '#proto/clues.ts';
+import { TCP } from '#proto/ip.ts';
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { watchedAt } from './clock.ts';
 import { type Contact, has, isOpen, isUnheard } from './contact.ts';
@@ -45,8 +46,6 @@ const TOLD_PER_ASKED = 2;
 const TOLD_BYTES_MIN = 32;
 /** A VPN tunnel carries more than this. */
 const TOLD_BYTES_MAX = 2e6;
-
-const TCP = 6;
 
 export type Led = {
   readonly kind: 'orders' | 'pulses';

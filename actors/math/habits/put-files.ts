@@ -4,9 +4,9 @@
  */
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
+import { UDP } from '#proto/ip.ts';
 import { type Home, isHome, networkOf } from './home.ts';
 
-const UDP = 17;
 const TFTP = 69;
 const UNUSABLE = FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown;
 const { get, address } = FLOW;

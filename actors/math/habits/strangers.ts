@@ -7,6 +7,7 @@ import { hex } from '#proto/bytes.ts';
 import { hasPresumedFlags } from '#proto/context.ts';
 import { PADDING_BYTES } from '#proto/features.ts';
 import { CLOSE_REASONS, F, FEATURE_COUNT, FLOW, flowHandshake } from '#proto/flow-batch.ts';
+import { TCP, UDP } from '#proto/ip.ts';
 import { type Lru, peek, touch } from '#proto/lru.ts';
 import { isAttempt } from './attempts.ts';
 import { goesOut, type Home, networkOf } from './home.ts';
@@ -19,8 +20,6 @@ const DATAGRAM_PORTS: ReadonlySet<number> = new Set([1434]);
 /** By host, the external networks that it failed to reach within ten minutes. The least recently seen host is evicted. */
 export type Strangers = Lru<string, { readonly sinceS: number; readonly networks: string[] }>;
 
-const TCP = 6;
-const UDP = 17;
 const WITHIN_S = 600;
 export const STRANGE_NETWORKS = 16;
 const { get, address } = FLOW;

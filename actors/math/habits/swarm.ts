@@ -7,6 +7,7 @@
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW } from '#proto/flow-batch.ts';
 import { isGroup } from '#proto/group-address.ts';
+import { UDP } from '#proto/ip.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
 import { type Lru, peek, touch } from '#proto/lru.ts';
 import { goesOut, type Home } from './home.ts';
@@ -29,7 +30,6 @@ type Swarm = {
 /** By host. The least recently seen host is evicted. */
 export type Swarms = Lru<string, Swarm>;
 
-const UDP = 17;
 const HOUR_S = 3_600;
 export const SWARM_PEERS = 40;
 const PEERS_KEPT = 4 * SWARM_PEERS;

@@ -6,6 +6,7 @@
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { TCP } from '#proto/ip.ts';
 import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
@@ -146,7 +147,6 @@ const STRANGE: ReadonlySet<string> = new Set([
   ...['unnamed', 'lone', 'dropPlace', 'shareOutside', 'inQuestions', 'toItself', 'sealed'],
   ...['bare', 'blindly', 'loot'],
 ]);
-const TCP = 6;
 
 const isMuch = ({ upBytes, downBytes, doubts }: Load): boolean => {
   const isOddWay = (doubts & (DOUBT.dropPlace | DOUBT.tellsByAsking)) !== 0;

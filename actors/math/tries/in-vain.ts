@@ -5,7 +5,7 @@
 
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
-import { USER_PORT_FROM } from '#proto/ip.ts';
+import { TCP, USER_PORT_FROM } from '#proto/ip.ts';
 import { digitsAt, pairDigitsAt } from '#proto/known-addresses.ts';
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { isInternalAt } from '#proto/private-networks.ts';
@@ -45,7 +45,6 @@ const SERVED_MAX = 64;
 /** The list of failed ports can outweigh SERVED_MAX served ones but no more, so a client of more ports is never accused. */
 const KEPT = { served: SERVED_MAX + 1, failed: SERVED_MAX / SERVED_SHARE_MAX } as const;
 
-const TCP = 6;
 /** A flow with one of these marks does not show who failed, or when. */
 export const UNUSABLE =
   FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown | FLOW_MARK.oneWay | FLOW_MARK.excerpt;

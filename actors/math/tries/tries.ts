@@ -5,6 +5,7 @@
 
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import { newLru } from '#proto/lru.ts';
 import { isLocal, isLocalAt } from '#proto/private-networks.ts';
 import type { MathConfig } from '../config.ts';
@@ -128,8 +129,6 @@ const judgeContact = (tries: Tries, known: Known, contact: Contact): Judged | un
   }
   return isLocal(home.named, contact.from) ? judgeDomain(tries, known, contact) : undefined;
 };
-
-const TCP = 6;
 
 /** Internal hosts are examined only on these ports, because most of their traffic is web browsing. */
 const PORTS_INSIDE: ReadonlySet<number> = new Set([

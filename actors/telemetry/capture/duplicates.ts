@@ -7,6 +7,7 @@
  * flows of a sensor without copies match those of other flow meters exactly.
  */
 import { PACKET, PACKET_MARK, TCP_FLAG } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import type { Frame } from './framing.ts';
 
 /** A packet that is routed between two VLANs is seen entering and leaving each of them. */
@@ -32,7 +33,6 @@ export type Headers = {
 /** This many copies, each at most QUIET_MAX_US after the previous one, prove that the sensor duplicates packets. */
 const PROOFS_MIN = 16;
 const QUIET_MAX_US = 60_000_000;
-const TCP = 6;
 
 export type Recent = {
   readonly fingerprints: Int32Array;

@@ -1,9 +1,8 @@
 /** Turns firewall events about a connection, such as Cisco ASA's NSEL, into flow records. */
-import { isV4 } from '#proto/ip.ts';
+import { isV4, TCP } from '#proto/ip.ts';
 import { type Cells, N } from './elements.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES, UDP_HEADER_BYTES } from './headers.ts';
 
-const TCP = 6;
 /** Values of IANA's `firewallEvent` element. */
 const [DELETED, DENIED, UPDATED] = [2, 3, 5];
 

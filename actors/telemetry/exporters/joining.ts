@@ -1,12 +1,10 @@
 /** Merges two records of one conversation: its two directions, a duplicate from one router, or the records of two routers. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM, isEchoRequest, USER_PORT_FROM } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, isEchoRequest, TCP, USER_PORT_FROM } from '#proto/ip.ts';
 import { SERVICE_PORTS } from '#proto/service-ports.ts';
 import { OFF_MAX_US } from './moments.ts';
 import { hasNoFlags, isRefusal } from './presumed-flags.ts';
 import { asks, type FlowRecord, has } from './record.ts';
-
-const TCP = 6;
 
 /** Whether the source of this record is the lower one of its ends. */
 export const isFromLower = ({ addresses, sourcePort, destinationPort }: FlowRecord): boolean => {

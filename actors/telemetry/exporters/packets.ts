@@ -2,6 +2,8 @@
  * Decodes NetFlow v5, v9 (RFC 3954), IPFIX (RFC 7011) and sFlow v5 into flow records. It is pure: the sender and the arrival time
  * are arguments. No packet makes it throw, and unreadable ones are counted.
  */
+
+import { TCP } from '#proto/ip.ts';
 import { type Agent, type Agents, agents } from './agents.ts';
 import { ARBITRARY, fromInitiator } from './biflows.ts';
 import { type Copies, copies } from './copies.ts';
@@ -165,7 +167,6 @@ const flowFrom = (message: Message, { isOfUlogd, isSorted }: Template): void => 
   else tell(mayBeScaled ? unscaled(domain.scale, record) : record, domain, told);
 };
 
-const TCP = 6;
 /** No real network has this many consecutive TCP flows without any flag. */
 const FLAGLESS_RUN = 1_000;
 const FLAGLESS =

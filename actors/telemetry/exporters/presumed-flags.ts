@@ -3,13 +3,12 @@
  * Most of them follow from the packet sizes, and from whether the conversation was exported before.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM, isV4, SEGMENT_REPEATS_MAX, USER_PORT_FROM } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, isV4, SEGMENT_REPEATS_MAX, TCP, USER_PORT_FROM } from '#proto/ip.ts';
 import { SERVICE_PORTS } from '#proto/service-ports.ts';
 import type { Sight } from './domain.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES } from './headers.ts';
 import { asks, type FlowRecord, has, NOTHING_SENT, type Way } from './record.ts';
 
-const TCP = 6;
 const { syn: SYN, ack: ACK, psh: PSH, rst: RST } = TCP_FLAG;
 
 export const hasNoFlags = ({ protocol, forward, backward }: FlowRecord): boolean =>

@@ -13,7 +13,7 @@ import {
   HANDSHAKES,
   TCP_FLAG,
 } from '#proto/flow-batch.ts';
-import { isV4 } from '#proto/ip.ts';
+import { isV4, TCP, UDP } from '#proto/ip.ts';
 import { handshakeOf, type RowBatch } from '../flows/rows.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES, UDP_HEADER_BYTES } from './headers.ts';
 import {
@@ -24,9 +24,6 @@ import {
   type Question,
   type Way,
 } from './record.ts';
-
-const TCP = 6;
-const UDP = 17;
 
 type Sizes = { readonly header: number; readonly payload: number };
 const UNKNOWN: Sizes = { header: Number.NaN, payload: Number.NaN };

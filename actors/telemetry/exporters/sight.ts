@@ -1,10 +1,8 @@
 /** Whether an exporter sees both directions. Only then does a flow without a reverse record mean that there was no response. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
+import { SEGMENT_REPEATS_MAX, TCP } from '#proto/ip.ts';
 import type { Sight } from './domain.ts';
 import { type FlowRecord, has, NOTHING_SENT } from './record.ts';
-
-const TCP = 6;
 
 /** This many connections show whether an exporter sees both directions. A twentieth may be lost or routed another way. */
 const SIGHT_MIN = 32;

@@ -2,10 +2,10 @@
  * ulogd exports the connections that Linux tracks. A record names its initiator, has no flags, and counts the packets and bytes of
  * both directions together. It is read as the initiator's direction, because nothing says how the sum divides.
  */
+
+import { TCP } from '#proto/ip.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES } from './headers.ts';
 import type { FlowRecord } from './record.ts';
-
-const TCP = 6;
 
 /** The only template of ulogd, which identifies it. */
 const ELEMENTS = [8, 12, 86, 85, 150, 151, 7, 11, 4, 95];

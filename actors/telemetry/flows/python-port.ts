@@ -4,10 +4,9 @@
  * Only the totals are corrected. The statistics of single packets stay as they are, and make `ml` abstain.
  */
 import { F } from '#proto/flow-batch.ts';
-import { TCP } from '#proto/ip.ts';
+import { TCP, UDP } from '#proto/ip.ts';
 import type { Unit } from './units.ts';
 
-const UDP = 17;
 /** The package writes the size of the IP header where CICFlowMeter has that of TCP or UDP. */
 const IP_HEADER_BYTES = 20;
 /** Ethernet frames without payload: of UDP, of TCP, the same padded or with timestamps, and the largest usual SYN in a cooked capture. */

@@ -10,7 +10,7 @@ import {
   HANDSHAKES,
   type Handshake,
 } from '#proto/flow-batch.ts';
-import { TCP } from '#proto/ip.ts';
+import { TCP, UDP } from '#proto/ip.ts';
 import { YEAR_US } from '../stray-times.ts';
 import { addressWriter, hasAll } from './cells.ts';
 import type { Columns } from './columns.ts';
@@ -30,7 +30,6 @@ export type RowBatch = {
 /** Labels in the order of their first row; index 0 = none. FOR EVALUATION ONLY. */
 export type LabelTable = string[];
 const LABELS_MAX = 65_535;
-const UDP = 17;
 
 const at = (vector: Float32Array, index: number): number => vector[index] ?? 0;
 

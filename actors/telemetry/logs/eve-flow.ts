@@ -1,6 +1,7 @@
 /** Parses Suricata's `flow` events, and corrects their counters and flags where they are misleading. */
 
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import { textOfValue } from '#proto/text.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES } from '../exporters/headers.ts';
 import { NOTHING_SENT, type Way } from '../exporters/record.ts';
@@ -15,7 +16,6 @@ import {
   type Told,
 } from './format.ts';
 
-const TCP = 6;
 const { syn: SYN, ack: ACK, psh: PSH, rst: RST } = TCP_FLAG;
 const ETHERNET_BYTES = 14;
 const VLAN_BYTES = 4;

@@ -6,6 +6,7 @@
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, recordsOf } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import { contextOfName, doubtsOfName } from '#proto/kinds-of-names.ts';
 import { type Lru, peek, remove, sizeOf, touch } from '#proto/lru.ts';
 import { doubtsOfSelfMade } from '../capture/certificate.ts';
@@ -95,7 +96,6 @@ export const awaitConnection = (
   waitingMax: number,
 ): void => touch(waiting, handshake.ends, handshake, waitingMax);
 
-const TCP = 6;
 /** The times of two logs are rounded differently. */
 const SLACK_US = 1e6;
 

@@ -4,6 +4,7 @@
  */
 
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { TCP } from '#proto/ip.ts';
 import { textOfValue } from '#proto/text.ts';
 import type { Way } from '../exporters/record.ts';
 import {
@@ -131,8 +132,6 @@ const credentialsOf = ({ username, password = '' }: Fields): string | undefined 
   typeof username === 'string' && typeof password === 'string'
     ? `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`
     : undefined;
-
-const TCP = 6;
 
 const requestOf = (fields: Fields): Told => {
   const { proxied, resp_mime_types: types } = fields;

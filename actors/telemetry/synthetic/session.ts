@@ -1,11 +1,10 @@
 /** Builds conversations as lists of packets with consistent sequence numbers, as a real capture would show them. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { TCP, UDP } from '#proto/ip.ts';
 import type { Random } from './random.ts';
 
 const { fin, syn, rst, psh, ack } = TCP_FLAG;
 const SEGMENT_BYTES = 1_448;
-const TCP = 6;
-const UDP = 17;
 
 /** IPv4 as a number. */
 export type Host = number;

@@ -1,6 +1,8 @@
 /** Writes the scripts for `iptables-restore --noflush`. Pure. */
+
+import { UDP } from '#proto/ip.ts';
 import { type FailsafePorts, portList } from '../../guardrails/failsafe-ports.ts';
-import { type Family, rateOf, UDP } from '../firewall-rules.ts';
+import { type Family, rateOf } from '../firewall-rules.ts';
 import { ADDRESSES_MAX } from '../policy-effects.ts';
 import type { ProxyOptions } from '../proxy-options.ts';
 import { exemptSetOf, type SetSpec } from '../set-elements.ts';

@@ -9,8 +9,10 @@
  * The proxy reaches the service over the loopback device, where firewalls accept everything. So it answers a SYN only after the
  * filters of others have let it pass. It takes the ACK before them, because many drop a new connection that begins without a SYN.
  */
+
+import { TCP } from '#proto/ip.ts';
 import { type FailsafePorts, portList } from '../../guardrails/failsafe-ports.ts';
-import { type Family, TCP } from '../firewall-rules.ts';
+import type { Family } from '../firewall-rules.ts';
 import { ADDRESSES_MAX } from '../policy-effects.ts';
 import { ACK_MEMORY_S, type ProxyOptions, SEGMENT_BYTES } from '../proxy-options.ts';
 import { exemptSetOf, type SetSpec } from '../set-elements.ts';
