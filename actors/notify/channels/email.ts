@@ -1,6 +1,6 @@
 /** The e-mail channel. This file builds the content, and nodemailer handles the headers and SMTP. */
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
+import { addAbortListener, once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { createTransport } from 'nodemailer';
@@ -131,9 +131,11 @@ export const email =
   (settings: EmailSettings, { node }: Sender): Send =>
   async (notice, signal, only) => {
     const { timeoutMs } = settings;
-    const late = new AbortController();
-    let timer = setTimeout(() => late.abort(), timeoutMs);
-    const ending = AbortSignal.any([signal, late.signal]);
+    const end = new AbortController();
+    let timer = setTimeout(() => end.abort(), timeoutMs);
+    // Node keeps a signal from `AbortSignal.any` for as long as it has listeners, and a closed socket does not remove its own.
+    const stopping = addAbortListener(signal, () => end.abort(signal.reason));
+    const ending = end.signal;
     try {
       const getSocket = connector(settings, ending);
       const transport = createTransport({ ...serverOf(settings), getSocket });
@@ -142,7 +144,7 @@ export const email =
         message.processFunc((text) =>
           text.once('end', () => {
             clearTimeout(timer);
-            timer = setTimeout(() => late.abort(new Error(UNCONFIRMED)), CONFIRMATION_MS).unref();
+            timer = setTimeout(() => end.abort(new Error(UNCONFIRMED)), CONFIRMATION_MS).unref();
           }),
         );
         done();
@@ -164,6 +166,7 @@ export const email =
     } catch (fault) {
       return failed(fault, timeoutMs, only);
     } finally {
+      stopping[Symbol.dispose]();
       clearTimeout(timer);
     }
   };

@@ -1,7 +1,7 @@
 /** E-mail to a real SMTP server on loopback, which records what it receives. */
 
 import { Resolver } from 'node:dns';
-import { once } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo, Socket } from 'node:net';
 import path from 'node:path';
@@ -69,13 +69,16 @@ const notice: Notice = {
   facts: { source: HOSTILE, packets: 3 },
 };
 
+/** Like the signal of the actor, it outlives each mail. */
+const running = new AbortController();
+
 const send = async (port: number, settings: object = {}, only?: readonly string[]) => {
   const email = {
     ...{ host: 'localhost', port, from: 'mesh@example.org', to: ['ops@example.org'] },
     ...{ caFile: made.ca, timeoutMs: 20_000, ...settings },
   };
   const channels = await openChannels(config.parse({ email }), { node: 'n1', now: () => 0 });
-  return channels.get('email')!(notice, new AbortController().signal, only);
+  return channels.get('email')!(notice, running.signal, only);
 };
 
 /** Quoted-printable text as its reader sees it. */
@@ -293,4 +296,16 @@ test('an address that is none, and a login without encryption, are refused befor
     expect(config.safeParse({ email: { ...email, ...wrong } }).success).toBe(false);
   }
   expect(plain(HOSTILE)).not.toContain('\n');
+});
+
+test.each([
+  ['delivered', undefined],
+  ['failed', reply(451, 'try again later')],
+])('a %s mail leaves no listener that would keep it in memory', async (outcome, refusal) => {
+  const { port } = await smtpServer({ onRcptTo: (_address, _session, done) => done(refusal) });
+  const combined = vi.spyOn(AbortSignal, 'any');
+  onTestFinished(() => combined.mockRestore());
+  expect(await send(port)).toMatchObject({ outcome });
+  const lasting = [running.signal, ...combined.mock.results.map(({ value }) => value)];
+  expect(lasting.flatMap((signal) => getEventListeners(signal, 'abort'))).toEqual([]);
 });
