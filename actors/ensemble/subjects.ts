@@ -250,8 +250,14 @@ const hasSoleReceiver = (view: DataView, row: number): boolean => {
   return get.topPeerShare(view, row) >= SOLE_SHARE && !isTunnelAside;
 };
 
-const areOnlyExploits = (counts: number): boolean =>
-  counts > 0 && intrusionsOf(counts, 'shells') + intrusionsOf(counts, 'loads') === 0;
+/** No rule treats fewer swollen echoes as a tunnel. One may be due to a request that the sensor missed. */
+const SWOLLEN_MIN = 4;
+
+const hasOnlyExploits = (view: DataView, row: number): boolean => {
+  const counts = WINDOW.get.intrusions(view, row);
+  if (counts === 0 || WINDOW.get.swollenEchoes(view, row) >= SWOLLEN_MIN) return false;
+  return intrusionsOf(counts, 'shells') + intrusionsOf(counts, 'loads') === 0;
+};
 
 const hostSubject = (view: DataView, row: number): Subject => {
   const { get, address, size, offset } = WINDOW;
@@ -273,7 +279,7 @@ const hostSubject = (view: DataView, row: number): Subject => {
     loginPort: loginPortOf(view, row),
     isByDatagram: get.datagramLogins(view, row) === 1,
     hasOtherPeers: peers > 1,
-    hasOnlyExploits: areOnlyExploits(get.intrusions(view, row)),
+    hasOnlyExploits: hasOnlyExploits(view, row),
     hasSwollenEchoes: get.swollenEchoes(view, row) > 0,
     isPresumed: get.presumedLogins(view, row) !== LOGIN_DOUBT.none,
     isShared: get.sharedSource(view, row) === 1,
