@@ -47,6 +47,9 @@ const crosses = (p: Segment, view: DataView): boolean => !isOneHouse(p, view);
 /** Follows the beginnings of conversations. */
 export const watchBorder = (border: Border, p: Segment, turn: Turn, view: DataView): void => {
   if (border.halfS > 0 && p.protocol === UDP && turn.answered && crosses(p, view)) border.halfS = 0;
+  // A victim's reply exposes forged segments. It says nothing about the routes of other hosts, so only its own pair is withdrawn.
+  if (turn.isHeardBack && !border.isOneWay)
+    border.halves.delete(pairOfEquals(p.sourceHash, p.destinationHash));
   const isHalf = turn.engaged || (turn.settled && turn.again && !turn.fromInitiator);
   if (!(isHalf || turn.completed) || !crosses(p, view)) return;
   const { halves } = border;

@@ -29,6 +29,7 @@ const onReset = (table: Connections, at: number, p: Segment): void => {
   const state = table.words[at + E.state];
   const isSilent = table.words[at + E.bytes]! === 0;
   if (state === STATE.closed || state === STATE.refused || state === STATE.reset) return;
+  turn.isHeardBack = state === (turn.fromInitiator ? STATE.unasked : STATE.unheard);
   if (turn.fromInitiator) {
     if (state === STATE.left) turn.abandoned = -1;
     // A reset before the end of the handshake proves nothing, because the real owner of a spoofed address sends one too.
@@ -131,6 +132,7 @@ const onSynAck = (table: Connections, at: number, p: Segment): void => {
     (state === STATE.unheard || state === STATE.closed) &&
     words[at + E.answerNext] === 0 &&
     words[at + E.expected] === p.sequence + 1;
+  turn.isHeardBack = state === STATE.unheard && !turn.isOvertaken;
   if (state !== STATE.begun && !turn.isOvertaken) return;
   words[at + E.expected] = words[at + E.answerNext] = p.sequence + 1;
   if (state === STATE.begun) words[at + E.state] = STATE.answered;

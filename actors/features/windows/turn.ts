@@ -38,6 +38,8 @@ export type Turn = {
   isAwakened: boolean;
   /** The initiator went on although no answer was seen. */
   engaged: boolean;
+  /** The connection seemed one-sided, but this is a reset from its other side, or a SYN-ACK that does not fit. */
+  isHeardBack: boolean;
   /** The answer was seen only after the initiator had acknowledged it. */
   isOvertaken: boolean;
   /** The packet is a SYN whose SYN-ACK was seen a moment ago. */
@@ -129,6 +131,7 @@ export const newTurn = (): Turn => ({
   again: false,
   isAwakened: false,
   engaged: false,
+  isHeardBack: false,
   isOvertaken: false,
   isLateSyn: false,
   asked: false,
@@ -177,7 +180,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.askedBytes = turn.waitedSeconds = 0;
-  turn.isServiceCall = turn.isLateSyn = turn.isLoginUnseen = false;
+  turn.isServiceCall = turn.isLateSyn = turn.isLoginUnseen = turn.isHeardBack = false;
   turn.failed = turn.isShed = turn.succeeded = turn.isHandshakeMissed = turn.isAfterEnd = false;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };
