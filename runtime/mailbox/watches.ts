@@ -23,6 +23,8 @@ type Watch = Ticket & {
   readonly isSingle: boolean;
   readonly incarnation: number;
   readonly obituary: Message;
+  /** It fires when an actor that had ended permanently runs again. */
+  readonly awaitsReturn?: true;
   fired: boolean;
 };
 
@@ -46,11 +48,18 @@ export class Watches {
   /** Adds a watch. On a pool of any size, it fires when all members have stopped permanently. With no targets, it fires at once. */
   add(targets: readonly number[], obituary: Message, isPool = false): void {
     const isSingle = !isPool && targets.length === 1;
+    const incarnation = isSingle ? this.watched(targets[0]!) : 0;
+    this.enter({ targets, isSingle, incarnation, obituary });
+  }
+
+  /** Queues the message when a restart of its group has brought back this ended actor. For actors of the runtime itself. */
+  addReturn(actor: number, obituary: Message): void {
+    this.enter({ targets: [actor], isSingle: false, incarnation: 0, obituary, awaitsReturn: true });
+  }
+
+  private enter(given: Omit<Watch, 'withdrawn' | 'fired'>): void {
     const watch: Watch = {
-      targets,
-      isSingle,
-      incarnation: isSingle ? this.watched(targets[0]!) : 0,
-      obituary,
+      ...given,
       withdrawn: false,
       fired: false,
       begun: () => this.items.delete(watch),
@@ -100,7 +109,7 @@ export class Watches {
     // The incarnation is read first: once a termination is visible, `gone` reliably shows whether it was permanent.
     const restarted = isSingle && this.lives.incarnation(targets[0]!) !== incarnation;
     const gone = targets.every((actor) => this.lives.gone(actor));
-    if (!gone && !restarted) return;
+    if (watch.awaitsReturn ? gone : !gone && !restarted) return;
     watch.fired = true;
     if (restarted) this.told.set(targets[0]!, this.lives.incarnation(targets[0]!) - 1);
     const terminated: Terminated = { ...this.endOf(watch), ...(gone && { forGood: true }) };

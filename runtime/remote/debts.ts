@@ -61,7 +61,12 @@ export class Debts {
     return [...this.waiting.values()].some((all) => all.some(({ item }) => item.from === sender));
   }
 
-  /** The actor has ended for good, or the session has. */
+  /** The actor has ended but may return, so its node goes on counting what is in flight. */
+  dropUnsent(actor: number): void {
+    this.waiting.delete(actor);
+  }
+
+  /** A child has ended for good, or the session has. */
   forget(actor: number): void {
     this.owed.delete(actor);
     this.waiting.delete(actor);

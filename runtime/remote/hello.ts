@@ -25,6 +25,8 @@ export type Hello = {
   readonly takesGuests?: true;
   /** The sender understands references to children (references.ts), and the items `lookup` and `found`. */
   readonly knowsReferences?: true;
+  /** The sender understands the item `returned`. */
+  readonly hearsReturns?: true;
   /** The places of the actors for which the sender sends `load` items. A release without this field does not understand them. */
   readonly loads?: readonly number[];
   /** The sender's name and address in its own topology, and its clock in Unix milliseconds. */
@@ -48,6 +50,7 @@ export const helloOf = (
 ): Hello => ({
   ...{ ...given, layout: LAYOUT, hearsNoRoom: true, takesGuests: true, loads: stage.balanced() },
   knowsReferences: true,
+  hearsReturns: true,
   self: stage.self(),
   actors: stage
     .actors()

@@ -66,6 +66,8 @@ const deliver = (life: Life, to: number, item: Item, message: Message, fx: Fx): 
   way.taken(to, item);
   // This is a duplicate, sent because the stand-in on the sender's node has restarted.
   if (n > said.done && !said.poison.has(n)) return;
+  // The report of the receiver's end decides whether the delivery fails, or waits for a restart of this node.
+  if (n > said.done && !isReference(to) && way.stage.isGone(to)) return;
   way.send(plainItem(said.poison.has(n) ? 'poison' : 'confirm', to, { n, to: me }));
 };
 

@@ -25,9 +25,10 @@ import { Relay } from './relay.ts';
 import { Roster } from './roster.ts';
 import type { Stage } from './stage.ts';
 import { type StandIn, standInOf } from './stand-in.ts';
-import { reasonIn, Terminations } from './terminations.ts';
+import { Successions } from './successions.ts';
+import { Terminations } from './terminations.ts';
 import { Travellers } from './travellers.ts';
-import type { Own, Way } from './way.ts';
+import type { Way } from './way.ts';
 import { FIRST_GUEST, type Item, isReference, itemsFrom, jsonOf } from './wire.ts';
 
 export class Line implements Way {
@@ -46,11 +47,11 @@ export class Line implements Way {
   private hearsNoRoom = false;
   private takesGuests = false;
   knowsReferences = false;
+  hearsReturns = false;
   private reported: Hello['loads'];
   readonly mailboxes = new Map<number, Mailbox>();
-  private readonly standIns = new Map<number, StandIn>();
-  /** Permanent ends that wait until the askers of their actors can read the last answers. */
-  private readonly leaving = new Map<number, Item>();
+  readonly standIns = new Map<number, StandIn>();
+  private readonly successions: Successions;
   readonly outbox: Outgoing;
   readonly debts = new Debts((item) => this.outbox.post(this.proxies.addressed(item)));
   readonly credit: Overdraft;
@@ -76,6 +77,7 @@ export class Line implements Way {
     this.compare = compare;
     this.outbox = new Outgoing(write, () => this.relay.sent());
     this.terminations = new Terminations(stage, this);
+    this.successions = new Successions(stage, this);
     this.roster = new Roster(name, stage, []);
     this.leftovers = new Leftovers(stage);
     this.answers = new LargeAnswers(name, stage);
@@ -151,6 +153,7 @@ export class Line implements Way {
       this.hearsNoRoom = hearsNoRoom === true;
       this.takesGuests = hello.takesGuests === true;
       this.knowsReferences = hello.knowsReferences === true;
+      this.hearsReturns = hello.hearsReturns === true;
       this.reported = loads;
     }
     this.roster.learn(layouts);
@@ -194,9 +197,10 @@ export class Line implements Way {
     this.outbox.clear();
     this.credit.reset();
     this.loads.end();
+    this.terminations.lose();
     this.guests.lose();
     for (const mailbox of this.mailboxes.values()) this.stage.pauses.cutShort(mailbox);
-    for (const [index, item] of this.leaving) this.end(index, item);
+    this.successions.lose();
     const program = this.isRefused ? -1 : this.stage.programOf(this.name);
     for (const [index, mailbox] of this.mailboxes) {
       this.debts.forget(index);
@@ -237,35 +241,8 @@ export class Line implements Way {
     return this.mailboxes.keys().some(delivers) || this.guests.isDelivering(to);
   }
 
-  /** Ends the stand-in after the current step. If the remote actor restarts, queued messages go to the next incarnation. */
   left(index: number, item: Item): void {
-    if (item.n === 1) {
-      this.leaving.set(index, item);
-      const end = () => this.leaving.get(index) === item && this.end(index, item);
-      return void this.stage.lanesKnown().then(end);
-    }
-    queueMicrotask(() => {
-      const mailbox = this.mailboxes.get(index);
-      if (mailbox === undefined) return;
-      const unconfirmed = mailbox.deliveries.unconfirmed();
-      this.stage.fall(index, reasonIn(item), false);
-      const next = this.rise(index, this.standIns.get(index));
-      if (this.debts.isSpent(index)) this.stage.ignore(next);
-      // The restarted actor redelivers these, but its node treats them as duplicates and waits for the outcome of the originals.
-      for (const { n: number, message, resume } of unconfirmed) {
-        const { to } = resume as Own & { kind: '\0confirmed' };
-        next.run('deliver', () => next.fx.deliver(this.here(to), message, number, resume));
-      }
-      while (mailbox.local.length > 0) next.own(mailbox.local.shift());
-    });
-  }
-
-  private end(index: number, item: Item): void {
-    for (const all of [this.leaving, this.mailboxes, this.standIns]) all.delete(index);
-    this.stage.fall(index, reasonIn(item), true);
-    this.answers.forget(index);
-    this.debts.forget(index);
-    this.proxies.dismiss(index);
+    this.successions.left(index, item);
   }
 
   private take(item: Item): void {
@@ -279,7 +256,9 @@ export class Line implements Way {
     if (isToChild && !this.children.isOpen(to)) return this.children.drop(item);
     if (isSaid) this.credit.admit(to, item);
     const mailbox = this.mailboxes.get(from);
+    if (item.what === 'load') return this.loads.heard(from, item);
     if (mailbox === undefined) {
+      if (this.successions.take(from, item)) return;
       if (!this.guests.take(item, to) && isSaid) this.taken(to, item);
       return;
     }
@@ -291,8 +270,6 @@ export class Line implements Way {
         return;
       case 'found':
         return this.proxies.found(item, mailbox);
-      case 'load':
-        return this.loads.heard(from, item);
       case 'records':
         return this.relay.in(mailbox, item, to);
       case 'tell':
@@ -326,6 +303,7 @@ export class Line implements Way {
   send(item: Item, costs = 0): void {
     if (!this.isUp || (item.what === 'no-room' && !this.hearsNoRoom)) return;
     if (item.what === 'give-up') this.debts.withdraw(item.n);
+    if (costs > 0 || item.what === 'answer') this.terminations.precede(item);
     if (costs > 0) {
       this.loads.sent(item);
       if (!this.debts.spend(item, costs)) this.stage.ignore(this.mailboxes.get(item.to)!);

@@ -23,6 +23,7 @@ export class PassingOn {
 
   add(item: Item, message: Message): void {
     this.last = item.n;
+    this.poison.delete(item.n);
     this.waiting.push({ item, message });
   }
 
@@ -40,6 +41,17 @@ export class PassingOn {
     this.poisoned(this.passed);
     this.passed = this.passedBefore;
     this.ended();
+  }
+
+  /**
+   * The delivery has failed because its receiver had ended. If the receiver returns, it may be sent again, and is forwarded unless a
+   * later one has been. Returns true if the numbers begin again after the last completed one.
+   */
+  missed(n: number): boolean {
+    this.poisoned(n);
+    if (this.isOpen) return false;
+    this.last = this.done;
+    return true;
   }
 
   /** Remembers the outcome in case the delivery is sent again. As between local actors, only the most recent ones are kept. */

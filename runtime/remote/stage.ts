@@ -236,6 +236,10 @@ export class Stage {
     return this.ground.machine.register.incarnation(actor);
   }
 
+  get epoch(): number {
+    return this.ground.machine.register.epoch();
+  }
+
   endedBy(actor: number): EndReason {
     return this.ground.machine.register.endedBy(actor);
   }

@@ -118,6 +118,17 @@ const reply = (life: Life, own: Own & Arrived, fx: Fx): void => {
   }
 };
 
+/** The peer needs an outcome for each, because confirmations are in order and the ended sender may return. */
+const abandonWaiting = ({ me, way, said }: Life): void => {
+  for (const [to, passing] of said) {
+    for (const item of passing.abandon()) {
+      passing.poisoned(item.n);
+      way.taken(to, item);
+      way.send(plainItem('poison', to, { n: item.n, to: me }));
+    }
+  }
+};
+
 /** Handles the peer's answers, confirmations, cancellations and termination notices. */
 const hear = (life: Life, own: Own & Arrived, fx: Fx): void => {
   const { me, way, deliveries } = life;
@@ -142,9 +153,10 @@ const hear = (life: Life, own: Own & Arrived, fx: Fx): void => {
     case 'ended':
       // Later messages are left to the next incarnation. One that met a full mailbox now would be lost with this incarnation.
       life.mailbox!.suspended = true;
-      if (item.n === 1)
-        for (const [to, said] of life.said) for (const left of said.abandon()) way.taken(to, left);
+      if (item.n === 1) abandonWaiting(life);
       return way.left(me, item);
+    case 'returned':
+      return; // It has made a restart of the end before it (successions.ts).
     default:
       throw new TypeError(`${item.what} is not for a stand-in`);
   }
@@ -195,7 +207,10 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
       said.ended();
       passOn(life, to, fx);
       // The permanent end of the receiver is reported separately, unless it is only one member of a child's pool.
-      if (!result.ok && result.reason !== 'poison' && !way.children.isOpen(to)) return;
+      if (!result.ok && result.reason !== 'poison' && !way.children.isOpen(to)) {
+        if (said.missed(n)) life.mailbox!.deliveries.part([to]);
+        return;
+      }
       said.done = n;
       if (!result.ok) said.poisoned(n);
       return way.send(plainItem(result.ok ? 'confirm' : 'poison', to, { n, to: me }));

@@ -1,4 +1,4 @@
-/** Reports the ends of local actors to another node, each after the last messages of its actor. */
+/** Reports the ends of local actors to another node, each after the last messages of its actor, and their returns. */
 import type { EndReason } from '#native/lanes/register.ts';
 import type { ReplyTo } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
@@ -22,6 +22,7 @@ type Peer = Pick<Way, 'send'> & {
   readonly program: Mailbox | undefined;
   readonly debts: Debts;
   readonly loads: Loads;
+  readonly hearsReturns: boolean;
   /** Whether the outcome of one of its deliveries to this receiver is still to be sent. */
   isDelivering(to: number): boolean;
 };
@@ -31,6 +32,10 @@ export class Terminations {
   private readonly peer: Peer;
   /** For each actor here, the incarnation before which no end remains to be reported to the peer. */
   private readonly announced = new Map<number, number>();
+  /** The actors whose ends were reported as permanent. A restart of its group still brings back a transient one. */
+  private readonly gone = new Set<number>();
+  /** The epoch of the register in which they were last checked. */
+  private epoch = -1;
 
   constructor(stage: Stage, peer: Peer) {
     this.stage = stage;
@@ -47,8 +52,27 @@ export class Terminations {
     }
   }
 
+  /** Called when the session ends. */
+  lose(): void {
+    this.gone.clear();
+  }
+
+  /** Reports returns ahead of a message, which may be from such an actor, or make its receiver send to one. */
+  precede({ what, from }: Item): void {
+    const { stage, gone } = this;
+    if (gone.size === 0) return;
+    if (what !== 'answer' && gone.has(from)) this.returned(from); // It may have ended again by now.
+    if (this.epoch === stage.epoch) return;
+    this.epoch = stage.epoch;
+    for (const actor of gone) if (!stage.isGone(actor)) this.returned(actor);
+  }
+
   /** See `Way.ended`. */
   ended(actor: number, reason: EndReason | undefined): boolean {
+    if (this.gone.has(actor)) {
+      this.returned(actor);
+      return true;
+    }
     const incarnation = this.stage.incarnation(actor);
     const isGone = this.stage.isGone(actor);
     if (isGone || incarnation !== this.announced.get(actor)) {
@@ -56,6 +80,7 @@ export class Terminations {
       const isForGood = isGone && !this.stage.isLeaving(actor);
       if (this.isEarly(actor, [actor], isForGood)) return false;
       this.announce(actor, incarnation, reason ?? 'crash', isForGood);
+      if (isForGood && this.peer.hearsReturns) this.awaitReturn(actor);
     }
     if (!isGone) this.watch(actor);
     return true;
@@ -84,6 +109,22 @@ export class Terminations {
 
   private watch(actor: number): void {
     this.peer.program?.watches.add([actor], { kind: '\0ended', actor } as Message);
+  }
+
+  private awaitReturn(actor: number): void {
+    const { program } = this.peer;
+    if (program === undefined) return;
+    this.gone.add(actor);
+    program.watches.addReturn(actor, { kind: '\0ended', actor } as Message);
+  }
+
+  private returned(actor: number): void {
+    const { peer } = this;
+    this.gone.delete(actor);
+    peer.loads.report(actor);
+    peer.send(plainItem('returned', actor));
+    peer.program?.watches.remove([actor]);
+    this.watch(actor);
   }
 
   private awaitingLastOf(actor: number): Map<number, Mailbox> {

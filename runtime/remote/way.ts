@@ -21,7 +21,7 @@ export type Way = {
   declarationOf(actor: number): Address['declaration'];
   /** The children of this node for which the peer has proxies. */
   readonly children: { isOpen(number: number): boolean; isPool(number: number): boolean };
-  readonly stage: Pick<Stage, 'addresses' | 'lost' | 'pauses'>;
+  readonly stage: Pick<Stage, 'addresses' | 'isGone' | 'lost' | 'pauses'>;
   /** Translates the addresses in an outgoing message or answer. */
   exported(layout: Field<unknown>, fields: object): object;
   /** A number that no other open question has. */
@@ -29,7 +29,7 @@ export type Way = {
   /** Returns the number by which the peer knows a local sender of deliveries, or undefined if the peer cannot accept that sender. */
   deliverer(actor: number): number | undefined;
   /**
-   * Reports that a local actor has ended. Returns false if the report must wait for the actor's last answers or messages to be sent,
+   * Reports that a local actor has ended, or returned. Returns false if the report must wait for the actor's last answers or messages to be sent,
    * because the peer accepts no message from an actor that has ended permanently.
    */
   ended(actor: number, reason: EndReason | undefined): boolean;

@@ -25,6 +25,7 @@ import { contextAt, putContext, type Trace } from '../trace/context.ts';
 const WHATS = [
   ...(['tell', 'ask', 'answer', 'give-up', 'deliver', 'confirm', 'poison'] as const),
   ...(['taken', 'ended', 'records', 'no-room', 'load', 'guest', 'lookup', 'found'] as const),
+  'returned',
 ] as const;
 
 /** An item identifies actors by their places in the list from the sending node's greeting. */

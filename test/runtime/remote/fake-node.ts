@@ -161,6 +161,14 @@ export const startNode = async (
       register.end(actor, 'gone');
       thread.part([actor]);
     },
+    /** Ends an actor as a transient one ends. `revive` brings it back. */
+    end: async (path: string): Promise<void> => {
+      const actor = places.findIndex((place) => place.path === path);
+      await thread.close(actor);
+      register.end(actor, 'gone', 'normal');
+      (thread as unknown as Ground).shell.soon();
+    },
+    revive: (path: string): Promise<void> => again(places.findIndex((one) => one.path === path)),
     indexOf: (path: string): number => places.findIndex((place) => place.path === path),
     tell: (path: string, message: Message): void =>
       void thread.tell(

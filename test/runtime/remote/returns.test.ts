@@ -1,0 +1,107 @@
+/** An actor whose end was reported as permanent, and that a restart of its group brings back. */
+import { expect, test } from 'vitest';
+import { until } from '#test/kit/actors/system.ts';
+import { ask, bulk, flood, nodeOf, openPair, outcome, run, suspend } from './fake-pair.ts';
+import { to } from './obedient.ts';
+
+const job = { kind: 'job', ...bulk(0) };
+const untilBobIs = (life: string): Promise<unknown> =>
+  until(() => nodeOf('ann').register.life(nodeOf('ann').indexOf('bob')) === life);
+const endBob = (): Promise<unknown> =>
+  nodeOf('bob')
+    .end('bob')
+    .then(() => untilBobIs('gone'));
+const reviveBob = (): Promise<unknown> =>
+  nodeOf('bob')
+    .revive('bob')
+    .then(() => untilBobIs('up'));
+
+test('it is reached and heard again after each return', async () => {
+  const { notes, errors } = await openPair();
+  for (const round of [1, 2]) {
+    expect(await ask('ann', 'bob')).toBe('ok');
+    await endBob();
+    expect(await ask('ann', 'bob')).toBe('no-such-actor');
+    await reviveBob();
+    await flood('bob', 'ann', 1, 0);
+    await until(() => notes.ann!.length === round);
+  }
+  expect(errors).toEqual([]);
+});
+
+test('deliveries that were open at its end hold up no later ones, and can be sent again', async () => {
+  const { jobs, errors } = await openPair();
+  suspend('amy');
+  await run('bob', (fx) => fx.deliver(to('amy'), job, 1, { kind: 'unheard' }));
+  suspend('bob');
+  const missed = outcome('ann', (fx, resume) => fx.deliver(to('bob'), job, 7, resume));
+  await ask('ann', 'ben');
+  await endBob();
+  expect(await missed).toBe('no-such-actor');
+  suspend('amy', false);
+  await reviveBob();
+  expect(await outcome('bob', (fx, resume) => fx.deliver(to('amy'), job, 2, resume))).toBe('ok');
+  await nodeOf('ann').end('ann');
+  await nodeOf('ann').revive('ann');
+  expect(await outcome('ann', (fx, resume) => fx.deliver(to('bob'), job, 7, resume))).toBe('ok');
+  expect([jobs.toSorted(), errors]).toEqual([[1, 2, 7], []]);
+});
+
+test('it may return while its last messages still wait for room', async () => {
+  const { notes, errors } = await openPair();
+  suspend('ann');
+  await flood('bob', 'ann', 400, 0);
+  await ask('bob', 'ben');
+  await nodeOf('bob').end('bob');
+  await ask('amy', 'ben');
+  await nodeOf('bob').revive('bob');
+  await flood('bob', 'ann', 1, 0);
+  await ask('amy', 'ben');
+  suspend('ann', false);
+  await until(() => notes.ann!.length === 401);
+  expect([await ask('ann', 'bob'), errors]).toEqual(['ok', []]);
+});
+
+test('both nodes still agree on its credit', async () => {
+  const { errors } = await openPair();
+  for (let round = 0; round < 3; round++) {
+    suspend('bob');
+    await flood('ann', 'bob', 400, 4000);
+    await until(() => nodeOf('bob').isBlocked('ann'));
+    await endBob();
+    await ask('ann', 'ben');
+    await reviveBob();
+  }
+  expect([await ask('ann', 'bob'), errors]).toEqual(['ok', []]);
+});
+
+test('deliveries that cross the end of an actor whose node is stopping wait for that node', async () => {
+  const { network, begin, meet } = await openPair();
+  nodeOf('bob').register.leave(nodeOf('bob').indexOf('bob'));
+  suspend('bob');
+  const deliver = (n: number): Promise<string> =>
+    outcome('ann', (fx, resume) => fx.deliver(to('bob'), job, n, resume));
+  const first = deliver(1);
+  await ask('ann', 'ben');
+  // Suspended stand-ins make the second one arrive after the first has failed, and together with the repeats of both.
+  const away = nodeOf('bob');
+  const home = nodeOf('ann');
+  home.suspend(home.indexOf('bob'), true);
+  const second = deliver(2);
+  away.suspend(away.indexOf('nodes.home'), true);
+  await away.end('bob');
+  await ask('ann', 'ben');
+  away.suspend(away.indexOf('ann'), true);
+  home.suspend(home.indexOf('bob'), false);
+  await ask('amy', 'ben');
+  away.suspend(away.indexOf('nodes.home'), false);
+  await until(() => home.register.incarnation(home.indexOf('bob')) === 1);
+  await ask('amy', 'ben');
+  away.suspend(away.indexOf('ann'), false);
+  await ask('ann', 'ben');
+  away.kill();
+  await Promise.all([network.cut('home', 'away'), network.cut('away', 'home')]);
+  await begin('away');
+  await meet();
+  expect([await first, await second]).toEqual(['ok', 'ok']);
+});
