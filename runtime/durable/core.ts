@@ -14,6 +14,10 @@ type Own =
   | { readonly kind: '\0due'; readonly seq: number; readonly message: Message }
   /** The search for the next readable letter has paused. */
   | { readonly kind: '\0paused' }
+  /** A receiver that has missed letters runs again, because its group was restarted. */
+  | { readonly kind: '\0returned' }
+  /** The next letter that is due is the oldest one. */
+  | { readonly kind: '\0rewound' }
   | { readonly kind: '\0ended'; readonly seq: number; readonly result: DeliveryOutcome };
 export type Self = Received | Own;
 
@@ -21,8 +25,12 @@ export type Commands = {
   keep: Received & { readonly delivery: Delivered };
   /** Deletes the letter with this sequence number, which has been handled or never will be. */
   ended: number;
-  /** Leaves the letter on disk until the next start, and frees its in-flight slot for other letters. */
+  /** Leaves the letter on disk until the next start or `rewind`, and frees its in-flight slot for other letters. */
   left: number;
+  /** Like `left`, but the letter keeps its slot, because no other receiver could use that. */
+  parked: null;
+  /** Begins again with the oldest letter, once those in flight have their outcomes. */
+  rewind: null;
   /** Continues a paused search in the next turn of the event loop. */
   resume: null;
   /** Starts delivering stored letters, and reads the topic, if there is one, until the mailbox closes. */
@@ -30,8 +38,8 @@ export type Commands = {
 };
 
 type Step = Core<object, null, Self, Commands>['step'];
-/** An additional effect that only the runtime's own actors use. */
-type Refusing = { refuse(delivery: Delivered): void };
+/** Additional effects that only the runtime's own actors use. */
+type Internal = { refuse(delivery: Delivered): void; rewind(): void };
 
 /** `to` is the receiver. If the receiver is a pool, `memberFor` selects the member for each message. */
 export const coreOf = (
@@ -46,7 +54,7 @@ export const coreOf = (
         return;
       case '\0refused':
         fx.log('error', `a message is discarded: ${message.why}`);
-        return (fx as unknown as Refusing).refuse(message.delivery);
+        return (fx as unknown as Internal).refuse(message.delivery);
       case '\0due': {
         const { seq } = message;
         const receiver = memberFor?.(message.message) ?? to;
@@ -65,10 +73,15 @@ export const coreOf = (
       }
       case '\0paused':
         return fx.io('resume', null);
+      case '\0returned':
+        return fx.io('rewind', null);
+      case '\0rewound':
+        return (fx as unknown as Internal).rewind();
       case '\0ended': {
         const { seq, result } = message;
-        // A receiver that has stopped permanently may run again after the system restarts, so the letter stays stored.
-        if (!result.ok && result.reason !== 'poison') return memberFor && fx.io('left', seq);
+        // A receiver that has stopped permanently may run again after its group or the system restarts, so the letter stays stored.
+        if (!result.ok && result.reason !== 'poison')
+          return memberFor ? fx.io('left', seq) : fx.io('parked', null);
         if (!result.ok)
           fx.log('error', 'a message is discarded, because it crashed its receiver too often');
         return fx.io('ended', seq);

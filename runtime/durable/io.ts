@@ -27,6 +27,11 @@ const ROOM_SHARE = 1 / 8;
 /** The bytes in flight from all mailboxes of this thread. */
 export const inFlight = { bytes: 0 };
 
+const toCore = (port: IoPort<Self>, message: Self, trace?: string): void => {
+  if (!port.deliver(message, trace))
+    throw new Error('the queue of the mailbox is full of its own messages');
+};
+
 /** Hands letters to the core in their order. */
 const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>) => {
   const open = openerOf(declaration);
@@ -36,6 +41,8 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
   let openBytes = 0;
   let last = 0;
   let unreadable = 0;
+  let parked = 0;
+  let isRewinding = false;
   const count = (bytes: number): void => {
     openBytes += bytes;
     inFlight.bytes += bytes;
@@ -59,20 +66,31 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
     }
     sizes.set(seq, body.length);
     count(body.length);
-    if (port.deliver({ kind: '\0due', seq, message: message.value }, trace)) return true;
-    throw new Error('the queue of the mailbox is full of its own messages');
+    toCore(port, { kind: '\0due', seq, message: message.value }, trace);
+    return true;
   };
   return {
     unreadable: (): number => unreadable,
     pump: (): void => {
       const limit = unreadable + SKIPPED_MAX;
-      while (!isClosed && unreadable < limit && hasRoom() && next());
+      while (!isClosed && !isRewinding && unreadable < limit && hasRoom() && next());
       if (unreadable === limit) port.deliver({ kind: '\0paused' });
       port.gauge('kept_messages', letters.held().count);
     },
     ended: (seq: number): void => {
       count(-(sizes.get(seq) ?? 0));
       sizes.delete(seq);
+    },
+    parked: (): void => void parked++,
+    requestRewind: (): void => {
+      isRewinding = true;
+    },
+    rewindIfDue: (): void => {
+      if (!isRewinding || isClosed || sizes.size > parked) return;
+      count(-openBytes);
+      sizes.clear();
+      [last, unreadable, parked, isRewinding] = [0, 0, 0, false];
+      toCore(port, { kind: '\0rewound' });
     },
     close: (): void => {
       isClosed = true;
@@ -159,6 +177,7 @@ export const openDesk = (
       letters.keep(sent.map(({ letter }) => letter));
       port.deliver({ kind: '\0kept', deliveries: sent.map(({ delivery }) => delivery) });
     }
+    hands.rewindIfDue();
     hands.pump();
   });
   return {
@@ -170,6 +189,14 @@ export const openDesk = (
     stopHanding: hands.close,
     keep: (sent: Sent): Promise<void> => {
       waiting.push(sent);
+      return work();
+    },
+    parked: (): Promise<void> => {
+      hands.parked();
+      return work();
+    },
+    rewind: (): Promise<void> => {
+      hands.requestRewind();
       return work();
     },
     left: (seq: number): Promise<void> => {
@@ -216,6 +243,8 @@ export const ioOf =
         },
         ended: (seq) => desk?.ended(seq),
         left: (seq) => desk?.left(seq),
+        parked: () => desk?.parked(),
+        rewind: () => desk?.rewind(),
         resume: () => desk?.resume(),
         read: () => {
           desk?.pump();

@@ -12,6 +12,7 @@
 import { awaitRoom } from '#native/lanes/choking.ts';
 import { err, ok } from '#proto/result.ts';
 import type { DeliveryOutcome } from '../actor.ts';
+import { KEEPER } from '../durable/keeping.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { Confirmations } from './confirmations.ts';
@@ -22,6 +23,7 @@ import type { Message } from './message.ts';
 import { COURIER } from './program-questions.ts';
 import type { Route } from './routes.ts';
 import { checkFit, type Snapshot, type Snapshots } from './snapshots.ts';
+import type { Watches } from './watches.ts';
 
 /** Unconfirmed deliveries to one receiver. Further ones fail with `too-many`. */
 export const UNCONFIRMED_MAX = 1024;
@@ -47,12 +49,18 @@ type Channel = {
   last: number;
 };
 
-type Sender = ActorContext & { readonly held: HeldMessages; readonly snapshots: Snapshots };
+type Sender = ActorContext & {
+  readonly held: HeldMessages;
+  readonly snapshots: Snapshots;
+  readonly watches: Watches;
+};
 
 export class Deliveries {
   private readonly mailbox: Sender;
   private readonly host: Host;
   private readonly channels = new Map<number, Channel>();
+  /** The ended receivers that have missed letters of a keeper. They get no later one, whose confirmation would cover those too. */
+  private behind: Set<number> | undefined;
   /** Unconfirmed deliveries to all receivers together. */
   pending = 0;
 
@@ -65,10 +73,12 @@ export class Deliveries {
   deliver(route: Route, name: string, message: Message, n: number, resume: Message): void {
     const trace = this.mailbox.out.trace();
     // A pool's member may have confirmed a repeated delivery before it ended.
-    const isOver = route.gone && !route.confirmed?.hasConfirmedRouted(n);
+    const isOver =
+      (route.gone && !route.confirmed?.hasConfirmedRouted(n)) || this.behind?.has(route.target);
     if (route.lane === undefined || isOver || route.confirmed === undefined) {
       const reason = route.lane === undefined ? 'no-such-actor' : 'actor-stopped';
       this.host.dead(this.mailbox, reason, name, message.kind);
+      if (route.gone) this.leaveBehind(route);
       return this.fail(route, { n, resume, trace });
     }
     const channel = this.channelOf(route, route.confirmed);
@@ -144,6 +154,13 @@ export class Deliveries {
     for (const receiver of receivers) this.channels.delete(receiver);
   }
 
+  /** Lets a keeper that has no pending deliveries begin again with its oldest letter. */
+  rewind(): void {
+    for (const receiver of this.behind ?? []) this.mailbox.watches.remove([receiver]);
+    this.behind = undefined;
+    this.channels.clear();
+  }
+
   private channelOf(route: Route, confirmed: Confirmations): Channel {
     const known = this.channels.get(route.target);
     if (known !== undefined) return known;
@@ -200,6 +217,7 @@ export class Deliveries {
   private abandon(channel: Channel): void {
     const { route, items } = channel;
     this.pending -= items.length;
+    if (items.length > 0) this.leaveBehind(route);
     for (const item of items.splice(0)) {
       this.mailbox.snapshots.release(item);
       this.host.dead(this.mailbox, 'actor-stopped', `#${route.target}`, item.message.kind);
@@ -215,6 +233,12 @@ export class Deliveries {
   private fail(route: Route, { n, resume, trace }: Pick<Item, 'n' | 'resume' | 'trace'>): void {
     if (this.isCourier) route.confirmed?.poison(n);
     this.settle(resume, trace, err('no-such-actor'));
+  }
+
+  private leaveBehind({ target }: Route): void {
+    if (this.mailbox.actor.self.name !== KEEPER || target < 0 || this.behind?.has(target)) return;
+    this.behind = new Set(this.behind).add(target);
+    this.mailbox.watches.addReturn(target, { kind: '\0returned' });
   }
 
   private get isCourier(): boolean {

@@ -164,6 +164,11 @@ export class Sink {
     else this.replyToActor(to, answer, this.mailbox.protocol);
   }
 
+  /** For keepers only (see `Deliveries.rewind`). */
+  rewind(): void {
+    this.mailbox.deliveries.rewind();
+  }
+
   /** Ends a question with a failure. For actors of the runtime itself. */
   decline(to: ReplyTo<unknown>, failure: Declined): void {
     this.mailbox.deadlines.answered(to);
