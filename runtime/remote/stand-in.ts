@@ -73,7 +73,7 @@ const pass = (life: Life, message: Received, fx: Fx): void => {
   if (replyTo !== undefined) {
     way.asks(replyTo, me);
     const n = way.number();
-    life.questions.set(n, { replyTo: replyTo as ReplyTo<object>, kind: at });
+    life.questions.set(n, { replyTo: replyTo as ReplyTo<object>, kind: at, n, from });
     fx.whenCancelled(replyTo, { kind: '\0given-up', n, from } as never);
     const nowMs = monotonicMs();
     const leftMs = Math.max(0, (replyTo.dueMs ?? nowMs) - nowMs);
@@ -153,6 +153,9 @@ const hear = (life: Life, own: Own & Arrived, fx: Fx): void => {
     case 'ended':
       // Later messages are left to the next incarnation. One that met a full mailbox now would be lost with this incarnation.
       life.mailbox!.suspended = true;
+      // These fail now, but those that have crossed this report have reached the actor's next incarnation.
+      for (const { n, from } of life.questions.values())
+        way.send(plainItem('give-up', from, { n }));
       if (item.n === 1) abandonWaiting(life);
       return way.left(me, item);
     case 'returned':

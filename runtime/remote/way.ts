@@ -90,7 +90,7 @@ export type Life = {
   /** The open requests by number. `kind` is the message's index in the declaration. */
   readonly questions: SmallMap<
     number,
-    { readonly replyTo: ReplyTo<object>; readonly kind: number }
+    { readonly replyTo: ReplyTo<object> } & Pick<Item, 'kind' | 'n' | 'from'>
   >;
   readonly deliveries: Map<string, Delivered>;
   /** The deliveries from the remote actor, by receiver. */

@@ -1,7 +1,17 @@
 /** An actor whose end was reported as permanent, and that a restart of its group brings back. */
 import { expect, test } from 'vitest';
 import { until } from '#test/kit/actors/system.ts';
-import { ask, bulk, flood, nodeOf, openPair, outcome, run, suspend } from './fake-pair.ts';
+import {
+  ask,
+  bulk,
+  flood,
+  NEVER_MS,
+  nodeOf,
+  openPair,
+  outcome,
+  run,
+  suspend,
+} from './fake-pair.ts';
 import { to } from './obedient.ts';
 
 const job = { kind: 'job', ...bulk(0) };
@@ -104,4 +114,23 @@ test('deliveries that cross the end of an actor whose node is stopping wait for 
   await begin('away');
   await meet();
   expect([await first, await second]).toEqual(['ok', 'ok']);
+});
+
+test('a request that crosses the report of a restart is cancelled when it fails', async () => {
+  const { kinds } = await openPair();
+  const away = nodeOf('bob');
+  away.suspend(away.indexOf('nodes.home'), true); // This delays the report.
+  await away.end('bob');
+  await away.revive('bob');
+  suspend('bob');
+  const crossing = outcome('ann', (fx, resume) =>
+    fx.ask(to('bob'), { kind: 'weigh', ...bulk(0) }, resume, NEVER_MS),
+  );
+  await ask('ann', 'ben');
+  away.suspend(away.indexOf('nodes.home'), false);
+  expect(await crossing).toBe('target-restarted');
+  await ask('ann', 'ben');
+  suspend('bob', false);
+  expect(await ask('ann', 'bob')).toBe('ok');
+  expect(kinds).not.toContain('weigh');
 });
