@@ -27,9 +27,7 @@ export type Commands = {
   ended: number;
   /** Leaves the letter on disk until the next start or `rewind`, and frees its in-flight slot for other letters. */
   left: number;
-  /** Like `left`, but the letter keeps its slot, because no other receiver could use that. */
-  parked: null;
-  /** Begins again with the oldest letter, once those in flight have their outcomes. */
+  /** Begins again with the oldest letter, as a restart of this actor would. */
   rewind: null;
   /** Continues a paused search in the next turn of the event loop. */
   resume: null;
@@ -80,8 +78,7 @@ export const coreOf = (
       case '\0ended': {
         const { seq, result } = message;
         // A receiver that has stopped permanently may run again after its group or the system restarts, so the letter stays stored.
-        if (!result.ok && result.reason !== 'poison')
-          return memberFor ? fx.io('left', seq) : fx.io('parked', null);
+        if (!result.ok && result.reason !== 'poison') return memberFor && fx.io('left', seq);
         if (!result.ok)
           fx.log('error', 'a message is discarded, because it crashed its receiver too often');
         return fx.io('ended', seq);

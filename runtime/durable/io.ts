@@ -41,8 +41,6 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
   let openBytes = 0;
   let last = 0;
   let unreadable = 0;
-  let parked = 0;
-  let isRewinding = false;
   const count = (bytes: number): void => {
     openBytes += bytes;
     inFlight.bytes += bytes;
@@ -73,7 +71,7 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
     unreadable: (): number => unreadable,
     pump: (): void => {
       const limit = unreadable + SKIPPED_MAX;
-      while (!isClosed && !isRewinding && unreadable < limit && hasRoom() && next());
+      while (!isClosed && unreadable < limit && hasRoom() && next());
       if (unreadable === limit) port.deliver({ kind: '\0paused' });
       port.gauge('kept_messages', letters.held().count);
     },
@@ -81,15 +79,12 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
       count(-(sizes.get(seq) ?? 0));
       sizes.delete(seq);
     },
-    parked: (): void => void parked++,
-    requestRewind: (): void => {
-      isRewinding = true;
-    },
-    rewindIfDue: (): void => {
-      if (!isRewinding || isClosed || sizes.size > parked) return;
+    rewind: (): void => {
+      if (isClosed) return;
       count(-openBytes);
       sizes.clear();
-      [last, unreadable, parked, isRewinding] = [0, 0, 0, false];
+      last = 0;
+      unreadable = 0;
       toCore(port, { kind: '\0rewound' });
     },
     close: (): void => {
@@ -177,7 +172,6 @@ export const openDesk = (
       letters.keep(sent.map(({ letter }) => letter));
       port.deliver({ kind: '\0kept', deliveries: sent.map(({ delivery }) => delivery) });
     }
-    hands.rewindIfDue();
     hands.pump();
   });
   return {
@@ -191,12 +185,8 @@ export const openDesk = (
       waiting.push(sent);
       return work();
     },
-    parked: (): Promise<void> => {
-      hands.parked();
-      return work();
-    },
     rewind: (): Promise<void> => {
-      hands.requestRewind();
+      hands.rewind();
       return work();
     },
     left: (seq: number): Promise<void> => {
@@ -243,7 +233,6 @@ export const ioOf =
         },
         ended: (seq) => desk?.ended(seq),
         left: (seq) => desk?.left(seq),
-        parked: () => desk?.parked(),
         rewind: () => desk?.rewind(),
         resume: () => desk?.resume(),
         read: () => {

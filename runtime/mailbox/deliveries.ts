@@ -154,11 +154,14 @@ export class Deliveries {
     for (const receiver of receivers) this.channels.delete(receiver);
   }
 
-  /** Lets a keeper that has no pending deliveries begin again with its oldest letter. */
+  /** Lets a keeper begin again with its oldest letter. It repeats the pending ones, which their receivers recognise as duplicates. */
   rewind(): void {
     for (const receiver of this.behind ?? []) this.mailbox.watches.remove([receiver]);
     this.behind = undefined;
+    for (const { items } of this.channels.values())
+      for (const item of items) this.mailbox.snapshots.release(item);
     this.channels.clear();
+    this.pending = 0;
   }
 
   private channelOf(route: Route, confirmed: Confirmations): Channel {

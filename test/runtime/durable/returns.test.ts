@@ -1,6 +1,6 @@
 /** The durable mailbox of a transient actor that ends, and that a restart of its group brings back. */
 import { expect, onTestFinished, test } from 'vitest';
-import { startSystem } from '#runtime/library.ts';
+import { type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
@@ -9,10 +9,14 @@ import { counted, numbersOf, run, scriptedLine, who } from '../scripts.ts';
 const thread = '.mailboxes.group-shop';
 const pool = { size: 2, threads: 1, route: 'consistent-hash', by: 'key' } as const;
 
-test.each([
-  ['an actor', { thread }, ['group.shop']],
-  ['a member of a pool', { pool }, ['group.shop.shop-1', 'group.shop.shop-2']],
-] as const)('%s gets the letters that it has missed, each once', async (_, more, paths) => {
+const MEMBERS = ['group.shop.shop-1', 'group.shop.shop-2'] as const;
+
+/** Starts the system, and ends the actor at this path. */
+const startWithout = async (
+  path: string,
+  more: object,
+  before?: (system: System) => Promise<unknown>,
+) => {
   const folder = temporaryFolder('durable-returns-');
   const shop = scriptedLine('shop', { durable: true, restart: 'transient', ...more } as const);
   const members = [shop, scriptedLine('crasher', { thread })];
@@ -23,20 +27,58 @@ test.each([
     await system.stop();
     folder.remove();
   });
-  await run(system, paths[0], ({ fx }) => fx.stop('normal'));
-  await until(async () => (await who(system, paths[0])) === 'no-such-actor');
+  await before?.(system);
+  await run(system, path, ({ fx }) => fx.stop('normal'));
+  await until(async () => (await who(system, path)) === 'no-such-actor');
+  return system;
+};
+
+const post = async (system: System): Promise<void> => {
   await run(system, 'host', ({ fx, to }) => {
     for (let n = 1; n <= 300; n++)
       fx.deliver(to('group.shop'), { kind: 'job', key: `${n}`, n }, n, { kind: 'kept' });
   });
   await counted(system, 'host', 'kept', 300);
-  expect(await system.whenIdle(PATIENCE_MS)).toMatchObject({ ok: true });
-  await run(system, 'group.crasher', () => {
+};
+
+const restartGroup = (system: System): Promise<boolean> =>
+  run(system, 'group.crasher', () => {
     throw new Error('told to fall');
   });
-  await until(async () => (await who(system, paths[0])) === paths[0]);
+
+const expectAllHandled = async (
+  system: System,
+  paths: readonly string[],
+  count = 300,
+): Promise<void> => {
+  await until(async () => (await who(system, paths[0]!)) === paths[0]);
   expect(await system.whenIdle(PATIENCE_MS)).toMatchObject({ ok: true });
   const handled = paths.map((path) => numbersOf(system, path)!.counters.job ?? 0);
-  expect(handled.reduce((a, b) => a + b)).toBe(300);
+  expect(handled.reduce((a, b) => a + b)).toBe(count);
   expect(numbersOf(system, 'mailboxes.group-shop')!.gauges.kept_messages).toBe(0);
+};
+
+test.each([
+  ['an actor', { thread }, ['group.shop']],
+  ['a member of a pool', { pool }, MEMBERS],
+] as const)('%s gets the letters that it has missed, each once', async (_, more, paths) => {
+  const system = await startWithout(paths[0], more);
+  await post(system);
+  expect(await system.whenIdle(PATIENCE_MS)).toMatchObject({ ok: true });
+  await restartGroup(system);
+  await expectAllHandled(system, paths);
+});
+
+test('a member that holds unconfirmed letters does not hold up the rest of its pool', async () => {
+  const module = new URL('./hoarder.ts', import.meta.url);
+  const system = await startWithout(MEMBERS[0], { pool, module });
+  await post(system);
+  await until(() => system.deadLetters().total > 100);
+  await restartGroup(system);
+  await counted(system, MEMBERS[0], 'job', 100);
+  await run(system, MEMBERS[1], ({ fx, state }) => {
+    state.stashes = false;
+    fx.unstash();
+  });
+  await expectAllHandled(system, MEMBERS);
 });
