@@ -49,15 +49,18 @@ export class Watches {
   add(targets: readonly number[], obituary: Message, isPool = false): void {
     const isSingle = !isPool && targets.length === 1;
     const incarnation = isSingle ? this.watched(targets[0]!) : 0;
-    this.enter({ targets, isSingle, incarnation, obituary });
+    this.look(this.enter({ targets, isSingle, incarnation, obituary }));
   }
 
-  /** Queues the message when a restart of its group has brought back this ended actor. For actors of the runtime itself. */
+  /**
+   * Queues the message when a restart of its group has brought back this ended actor. For actors of the runtime itself. It fires no
+   * earlier than the next epoch, because until then the watcher's routes take a starting actor for an ended one.
+   */
   addReturn(actor: number, obituary: Message): void {
     this.enter({ targets: [actor], isSingle: false, incarnation: 0, obituary, awaitsReturn: true });
   }
 
-  private enter(given: Omit<Watch, 'withdrawn' | 'fired'>): void {
+  private enter(given: Omit<Watch, 'withdrawn' | 'fired'>): Watch {
     const watch: Watch = {
       ...given,
       withdrawn: false,
@@ -65,7 +68,7 @@ export class Watches {
       begun: () => this.items.delete(watch),
     };
     this.items.add(watch);
-    this.look(watch);
+    return watch;
   }
 
   /** Ends the watches on these targets. A message that is waiting in the queue is withdrawn. */

@@ -1,10 +1,11 @@
 /** The durable mailbox of a transient actor that ends, and that a restart of its group brings back. */
+import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
-import { counted, numbersOf, run, scriptedLine, who } from '../scripts.ts';
+import { counted, numbersOf, run, scriptedLine, to, who } from '../scripts.ts';
 
 const thread = '.mailboxes.group-shop';
 const pool = { size: 2, threads: 1, route: 'consistent-hash', by: 'key' } as const;
@@ -81,4 +82,24 @@ test('a member that holds unconfirmed letters does not hold up the rest of its p
     fx.unstash();
   });
   await expectAllHandled(system, MEMBERS);
+});
+
+test('letters that arrive while the receiver is starting again are not tried in a loop', async () => {
+  const module = new URL('./latecomer.ts', import.meta.url);
+  // A first letter gives the keeper a route, in which it notes the receiver's end.
+  const system = await startWithout('group.shop', { thread, module }, async (early) => {
+    await early.deliver(to('group.shop'), { kind: 'job', key: '', n: 0 });
+    await counted(early, 'group.shop', 'job', 1);
+    // Only a second restart is delayed, which lets the keeper see the group's end before its start.
+    await restartGroup(early);
+    await until(async () => (await who(early, 'group.crasher')) === 'group.crasher');
+  });
+  const channel = new BroadcastChannel('latecomer');
+  onTestFinished(() => channel.close());
+  await Promise.all([once(channel, 'message'), restartGroup(system)]);
+  await post(system);
+  for (let turn = 0; turn < 50; turn++) await who(system, 'host');
+  channel.postMessage('go on');
+  await expectAllHandled(system, ['group.shop'], 301);
+  expect(system.deadLetters().total).toBeLessThan(600);
 });
