@@ -40,7 +40,7 @@ export class Evacuation {
   private readonly mailbox: Waiting;
   private readonly host: Host;
   private readonly inbox: Inbox;
-  /** Undefined for a stand-in, whose whole queue passes to its next incarnation (remote/line.ts). */
+  /** Undefined for a stand-in, whose whole queue passes to its next incarnation (remote/successions.ts). */
   private tells: EvacuatedTells | undefined;
   /** The oldest of `tells` is being handled. */
   private isInStep = false;
