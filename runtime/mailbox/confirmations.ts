@@ -10,11 +10,13 @@
  * known.
  */
 const POISON_MAX = 1024;
-/** Array indices of the three counters and of the first poison number. */
+/** Array indices of the four counters and of the first poison number. */
 const UP_TO = 0;
 const POISONED = 1;
 const ROUTED = 2;
-const FIRST = 3;
+/** The highest poison number. It spares all later deliveries the search of the ring. */
+const HIGHEST = 3;
+const FIRST = 4;
 
 export const confirmationsBytes = 8 * (FIRST + POISON_MAX);
 
@@ -47,15 +49,17 @@ export class Confirmations {
     if (n > this.routedUpTo) Atomics.store(this.words, ROUTED, BigInt(n));
   }
 
-  /** Records this delivery as poison. Must be called before the delivery is confirmed. */
+  /** Records this delivery as poison. Must be called before the delivery is confirmed. Sender and receiver may both call it. */
   poison(n: number): void {
     if (this.isPoison(n)) return;
-    const count = this.count();
+    const count = Number(Atomics.add(this.words, POISONED, 1n));
     Atomics.store(this.words, FIRST + (count % POISON_MAX), BigInt(n));
-    Atomics.store(this.words, POISONED, BigInt(count + 1));
+    let highest = 0n;
+    while (highest < n) highest = Atomics.compareExchange(this.words, HIGHEST, highest, BigInt(n));
   }
 
   isPoison(n: number): boolean {
+    if (n > Number(Atomics.load(this.words, HIGHEST))) return false;
     const count = this.count();
     for (let k = count - 1; k >= Math.max(0, count - POISON_MAX); k--) {
       if (Number(Atomics.load(this.words, FIRST + (k % POISON_MAX))) === n) return true;

@@ -55,6 +55,14 @@ type Sender = ActorContext & {
   readonly watches: Watches;
 };
 
+/** It is called synchronously, whereas outcomes may wait in the sender's queue behind later deliveries. */
+export type DeliveryObserver = {
+  /** The receiver has ended or does not exist. */
+  failed(receiver: number, n: number): void;
+  /** Called before the receiver can see the delivery. */
+  sending(receiver: number, n: number, confirmed: Confirmations): void;
+};
+
 export class Deliveries {
   private readonly mailbox: Sender;
   private readonly host: Host;
@@ -63,6 +71,8 @@ export class Deliveries {
   private behind: Set<number> | undefined;
   /** Unconfirmed deliveries to all receivers together. */
   pending = 0;
+  /** Only stand-ins have one (remote/missed.ts). */
+  observer: DeliveryObserver | undefined;
 
   constructor(mailbox: Sender, host: Host) {
     this.mailbox = mailbox;
@@ -100,6 +110,7 @@ export class Deliveries {
     channel.last = n;
     channel.items.push({ n, message: this.host.pool.detached(copy), copies, resume, trace });
     this.pending++;
+    this.observer?.sending(route.target, n, channel.confirmed);
     this.send(channel);
   }
 
@@ -235,6 +246,7 @@ export class Deliveries {
    */
   private fail(route: Route, { n, resume, trace }: Pick<Item, 'n' | 'resume' | 'trace'>): void {
     if (this.isCourier) route.confirmed?.poison(n);
+    this.observer?.failed(route.target, n);
     this.settle(resume, trace, err('no-such-actor'));
   }
 

@@ -134,3 +134,26 @@ test('a request that crosses the report of a restart is cancelled when it fails'
   expect(await ask('ann', 'bob')).toBe('ok');
   expect(kinds).not.toContain('weigh');
 });
+
+test.each([
+  ['has reached it before', true],
+  ['has no lane to it yet', false],
+])('an overtaken delivery fails in a later session if its sender %s', async (_, hasLane) => {
+  const { network, meet, jobs, errors } = await openPair();
+  const away = nodeOf('bob');
+  const deliver = (n: number): Promise<string> =>
+    outcome('ann', (fx, resume) => fx.deliver(to('bob'), job, n, resume));
+  if (hasLane) await ask('ann', 'bob');
+  away.suspend(away.indexOf('nodes.home'), true); // The end is never reported.
+  await away.end('bob');
+  const missed = deliver(1);
+  await ask('ann', 'ben');
+  await ask('ann', 'ben');
+  await away.revive('bob');
+  const later = deliver(2);
+  await until(() => jobs.length === 1);
+  await Promise.all([network.cut('home', 'away'), network.cut('away', 'home')]);
+  await meet();
+  expect([await missed, await later, await deliver(3)]).toEqual(['poison', 'ok', 'ok']);
+  expect([jobs, errors]).toEqual([[2, 3], []]);
+});
