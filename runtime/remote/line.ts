@@ -277,6 +277,8 @@ export class Line implements Way {
       case 'deliver':
         return mailbox.own({ message: { kind: '\0say', item, to } as Message, trace, cause });
       default:
+        // A program ends only with its session, so such a report is damaged.
+        if (item.what === 'ended' && mailbox === this.program) return;
         if (isOfChild && item.what === 'ended' && item.n === 1)
           return this.proxies.ended(from, item);
         return this.answers.heard(item.to >= FIRST_GUEST ? item : { ...item, to }, mailbox);

@@ -1,5 +1,8 @@
 /** An actor whose end was reported as permanent, and that a restart of its group brings back. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Line } from '#runtime/remote/line.ts';
+import { endedItem } from '#runtime/remote/terminations.ts';
+import { PROGRAM, plainItem } from '#runtime/remote/wire.ts';
 import { until } from '#test/kit/actors/system.ts';
 import {
   ask,
@@ -156,4 +159,37 @@ test.each([
   await meet();
   expect([await missed, await later, await deliver(3)]).toEqual(['poison', 'ok', 'ok']);
   expect([jobs, errors]).toEqual([[2, 3], []]);
+});
+
+/** Also returns the line on which the node of bob sends, so that a test can add items. */
+const openWithLine = async () => {
+  const greet = vi.spyOn(Line.prototype, 'greet');
+  onTestFinished(() => greet.mockRestore());
+  const pair = await openPair();
+  return { ...pair, line: (greet.mock.contexts as Line[]).find(({ name }) => name === 'home')! };
+};
+
+test('the report of a return without an end changes nothing', async () => {
+  const { line, errors } = await openWithLine();
+  for (const from of [nodeOf('bob').indexOf('bob'), nodeOf('bob').indexOf('ann'), PROGRAM, 999])
+    line.send(plainItem('returned', from));
+  expect([await ask('ann', 'bob'), errors]).toEqual(['ok', []]);
+});
+
+test('a report of the end of a program is ignored, also when the session ends', async () => {
+  const { line, network, meet, errors } = await openWithLine();
+  const home = nodeOf('ann');
+  const program = home.indexOf('nodes.away');
+  home.suspend(program, true); // Its stand-in outlives the session while the report is queued.
+  line.send(endedItem(PROGRAM, 'normal', true));
+  await ask('ann', 'bob');
+  await Promise.all([network.cut('home', 'away'), network.cut('away', 'home')]);
+  if (home.register.life(program) === 'up') home.suspend(program, false);
+  await until(() => home.register.life(program) !== 'up');
+  await meet();
+  line.send(endedItem(PROGRAM, 'normal', true));
+  await ask('ann', 'bob');
+  await nodeOf('amy').end('amy'); // The stand-in of the program reports this.
+  await until(() => nodeOf('bob').register.life(nodeOf('bob').indexOf('amy')) === 'gone');
+  expect([home.register.life(program), errors]).toEqual(['up', []]);
 });
