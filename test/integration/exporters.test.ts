@@ -226,6 +226,14 @@ const readRow = (record: FlowRecord, form: string): Row => {
   return [record.protocol, ends(record), packets, flags, ...comparedOf(form, bytes, times)];
 };
 
+/** Decodes the packets as if each had arrived at once. The decoder would take the delay of a busy machine for a wrong clock, and correct it. */
+const withoutDelay = (packets: readonly Uint8Array[], form: string): readonly FlowRecord[] => {
+  const { read, flows } = reader();
+  const timeAt = form.startsWith('IPFIX') ? 4 : 8;
+  for (const packet of packets) read(packet, undefined, Buffer.from(packet).readUInt32BE(timeAt));
+  return flows;
+};
+
 const SAMPLED = 'IPFIX of one packet in 16';
 
 for (const program of [SOFTFLOWD, PMACCT, FPROBE, OPEN_VSWITCH]) {
@@ -249,7 +257,8 @@ for (const program of [SOFTFLOWD, PMACCT, FPROBE, OPEN_VSWITCH]) {
         [],
       );
       if (MISREAD.includes(`${program.name}, ${form}`)) return;
-      const read = linesOf(flows.map((one) => readRow(one, form)));
+      const records = form === 'sFlow' ? flows : withoutDelay(packets, form);
+      const read = linesOf(records.map((one) => readRow(one, form)));
       const dumped = await dumpOf(
         form === 'sFlow' ? 'sfcapd' : 'nfcapd',
         [...packets],
