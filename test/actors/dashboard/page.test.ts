@@ -35,7 +35,12 @@ test.skipIf(!hasBrowser)(
     await page.getByText('10,000 policies shown.').waitFor();
     const list = page.getByRole('region', { name: 'Policies' });
     expect(await list.getByRole('row').count()).toBeLessThan(ROWS_MAX);
-    await list.press('End');
+    // On a busy machine, a key that is pressed right after the list has appeared may not scroll it at all.
+    const scrolledPx = async () => {
+      await list.press('End');
+      return list.evaluate(({ scrollTop }) => scrollTop);
+    };
+    await expect.poll(scrolledPx, { timeout: PATIENCE_MS, interval: 500 }).toBeGreaterThan(0);
     await list.getByRole('row', { name: '10.0.39.15' }).waitFor();
     expect(await list.getByRole('row').count()).toBeLessThan(ROWS_MAX);
     await page.close();
