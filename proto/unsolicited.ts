@@ -13,9 +13,17 @@ export const retries: WindowStatistic = (view, row) =>
   get.stalls(view, row) > 0 ? 0 : get.retries(view, row);
 export const asked: WindowStatistic = (view, row) => get.synOnly(view, row) - retries(view, row);
 
+/** Real clients send at least this much on average, unlike a flood of forged pairs of a SYN and an ACK. */
+const REQUEST_BYTES_MIN = 100;
+
 /** Completed connections. With asymmetric routing, connections that continue after their SYN count as completed. */
-export const completed: WindowStatistic = (view, row) =>
-  Math.max(get.handshakes(view, row), get.synAck(view, row) === 0 ? get.engaged(view, row) : 0);
+export const completed: WindowStatistic = (view, row) => {
+  const made = get.handshakes(view, row);
+  const engaged = get.engaged(view, row);
+  // Flow tables show no SYN-ACKs, and may count one connection as both.
+  if (get.synAck(view, row) === 0) return Math.max(made, engaged);
+  return made + Math.min(engaged, Math.floor(get.payloadBytes(view, row) / REQUEST_BYTES_MIN));
+};
 
 /** For each completed handshake, this many may still be in progress. A flood completes none. */
 const UNDER_WAY_PER_HANDSHAKE_MAX = 10;

@@ -70,6 +70,7 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
   const { protocol, sourcePort, destinationPort, second } = windows.segment;
   const { packets, novelty } = facts;
   const isNew = !facts.isRest || verdict.unasked > 0 || windows.connections.turn.attempt;
+  const hasSynAck = facts.synAck && facts.isExported;
   if (isNew) plus(host, C.flows, novelty);
   plus(host, C.packets, packets);
   plus(host, C.bytes, facts.bytes);
@@ -77,7 +78,7 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
   if (protocol === TCP) {
     plus(host, C.tcpPackets, packets);
     plus(host, C.synOnly, facts.syn);
-    if (facts.synAck && facts.isExported) plus(host, C.synAck, novelty);
+    if (hasSynAck) plus(host, C.synAck, novelty);
     plus(host, C.rst, facts.rst);
   } else if (protocol === UDP) {
     plus(host, C.udpPackets, packets);
@@ -85,7 +86,8 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
     if (destinationPort === DNS) plus(host, C.questions, facts.perSecond);
   } else if (!isIcmp(protocol)) plus(host, C.otherPackets, packets);
   if (windows.connections.turn.completed) plus(host, C.handshakes, novelty);
-  if (facts.engaged > 0 && facts.syn > 0) plus(host, C.engaged, facts.engaged * novelty);
+  if (facts.engaged > 0 && facts.syn > 0 && !hasSynAck)
+    plus(host, C.engaged, facts.engaged * novelty);
   if (verdict.isRetry) plus(host, C.retries, facts.syn * (1 - RETRY_WEIGHT));
   if (verdict.unasked > 0) plus(host, unaskedOf(protocol), verdict.unasked);
   if (verdict.reflected > 0) {
