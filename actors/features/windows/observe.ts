@@ -140,7 +140,7 @@ export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort:
   if (turn.isOvertaken ? turn.answered : turn.completed) plus(host, C.handshakes);
   if (turn.probed) plus(host, C.probes);
   if (turn.engaged) plus(host, C.engaged);
-  else if (!turn.fromInitiator && (turn.isHeardBack || turn.isOvertaken)) plus(host, C.engaged, -1);
+  if (turn.disengaged) plus(host, C.engaged, -1);
   if (turn.isSwollen) plus(host, C.swollenEchoes);
   if (turn.stalled) plus(host, C.stalls);
   if (isSlowRequest(windows, turn)) plus(host, C.slowRequests);
@@ -225,7 +225,7 @@ const isEventful = (turn: Turn): boolean =>
   turn.answered ||
   turn.completed ||
   turn.isHandshakeMissed ||
-  (turn.isHeardBack && !turn.fromInitiator) ||
+  turn.disengaged ||
   turn.refused ||
   turn.closed ||
   turn.probed ||

@@ -37,6 +37,7 @@ const onReset = (table: Connections, at: number, p: Segment): void => {
     turn.withdrawn = state === STATE.answered && isSilent;
     turn.closed = state === STATE.complete;
   } else {
+    turn.disengaged = turn.isHeardBack && table.words[at + E.answerBytes] === 0;
     turn.refused = state === STATE.begun || (state === STATE.lone && isSilent);
     turn.closed = state === STATE.complete;
     if (state === STATE.complete) {
@@ -128,10 +129,9 @@ const onSynAck = (table: Connections, at: number, p: Segment): void => {
   const { turn, words } = table;
   const state = words[at + E.state];
   if (state === STATE.begun) forgetIgnored(table, at, p.acknowledgement);
-  turn.isOvertaken =
-    (state === STATE.unheard || state === STATE.closed) &&
-    words[at + E.answerNext] === 0 &&
-    words[at + E.expected] === p.sequence + 1;
+  turn.disengaged =
+    (state === STATE.unheard || state === STATE.closed) && words[at + E.answerNext] === 0;
+  turn.isOvertaken = turn.disengaged && words[at + E.expected] === p.sequence + 1;
   turn.isHeardBack = state === STATE.unheard && !turn.isOvertaken;
   if (state !== STATE.begun && !turn.isOvertaken) return;
   words[at + E.expected] = words[at + E.answerNext] = p.sequence + 1;

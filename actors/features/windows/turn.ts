@@ -40,6 +40,8 @@ export type Turn = {
   engaged: boolean;
   /** The connection seemed one-sided, but this is a reset from its other side, or a SYN-ACK that does not fit. */
   isHeardBack: boolean;
+  /** Takes `engaged` back: a SYN-ACK was seen after all, or a reset before the initiator had acknowledged any response. */
+  disengaged: boolean;
   /** The answer was seen only after the initiator had acknowledged it. */
   isOvertaken: boolean;
   /** The packet is a SYN whose SYN-ACK was seen a moment ago. */
@@ -132,6 +134,7 @@ export const newTurn = (): Turn => ({
   isAwakened: false,
   engaged: false,
   isHeardBack: false,
+  disengaged: false,
   isOvertaken: false,
   isLateSyn: false,
   asked: false,
@@ -173,7 +176,7 @@ export const newTurn = (): Turn => ({
 export const clearTurn = (turn: Turn): void => {
   turn.began = turn.attempt = turn.answered = turn.completed = turn.isProven = false;
   turn.refused = turn.closed = turn.probed = turn.unanswered = turn.isOvertaken = false;
-  turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
+  turn.stray = turn.settled = turn.again = turn.engaged = turn.disengaged = turn.asked = false;
   turn.stalled = turn.resumed = turn.gaveUp = turn.isHttp2 = false;
   turn.isSwollen = turn.withdrawn = turn.isRoutine = turn.isAwakened = false;
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
