@@ -45,7 +45,14 @@ const RENEW_MS = 5_000;
 
 const CUT = [/closed|ECONNRESET|EPIPE|offline/i, 'the connection was cut: it went away'] as const;
 
+/** The client reports bytes that it cannot decode, but keeps the connection and goes on waiting for its answers. */
+const UNDECODABLE = /Unknown RESP type/;
+
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [
+    UNDECODABLE,
+    'another kind of server answers there: correct the port of the URL, or use rediss if it expects TLS',
+  ],
   [/ECONNREFUSED/, 'nobody listens there: start Redis, or correct host and port of the URL'],
   [/ENOTFOUND|EAI_AGAIN/, 'the name of the host is not known: correct the URL, or the DNS'],
   [
@@ -258,16 +265,21 @@ export const openRedis = async (
   let greeting: NodeJS.Timeout | undefined;
   client.on('error', (fault) => {
     clearTimeout(greeting);
-    down(fault);
+    if (UNDECODABLE.test(String(fault)) && client.isOpen) replace(fault);
+    else down(fault);
   });
   client.on('ready', () => {
     said.clear();
     clearTimeout(greeting);
     listener.onUp();
   });
-  const connect = (): void => void client.connect().catch(down);
-  const leaveReplica = replicaLeaver(client, connect);
   let pausing: NodeJS.Timeout | undefined;
+  const connect = (): void => {
+    pausing = undefined;
+    // An attempt that `replace` has ended rejects too, but its real cause has been reported.
+    client.connect().catch((fault) => pausing ?? down(fault));
+  };
+  const leaveReplica = replicaLeaver(client, connect);
   /**
    * After a failover or behind a firewall that has forgotten it, a connection stays silent, and the kernel needs a quarter of an hour
    * to give it up. Until then all work would wait for its deadline and pile up in the client.

@@ -81,3 +81,23 @@ test('a link that is closed while it connects leaves no connection behind', asyn
   const socket = (await first).resume();
   await expect.poll(() => socket.closed).toBe(true);
 });
+
+test.each([
+  ['its greeting', false],
+  ['a later command', true],
+])('a server that answers %s in another protocol is named and left', async (_, isLater) => {
+  const { link, said, first, next, up } = await linked();
+  const foreign = await first;
+  if (isLater) {
+    answer(foreign, '+OK');
+    await up;
+  } else await once(foreign, 'data');
+  const second = next();
+  foreign.write('HTTP/1.1 400 Bad Request\r\n\r\n');
+  await once(foreign, 'close');
+  expect(said).toEqual([expect.stringMatching(/^Redis at 127.*another kind of server/)]);
+  expect(link.isUp()).toBe(false);
+  answer(await second, '+OK');
+  await expect.poll(link.isUp).toBe(true);
+  expect(await link.run((redis) => redis.set('key', 'value'))).toBe('OK');
+});
