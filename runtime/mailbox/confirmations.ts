@@ -9,7 +9,7 @@
  * before its slot is reused. A restarted sender may ask about older deliveries, for which only the most recent poison numbers are
  * known.
  */
-const POISON_MAX = 1024;
+export const POISON_MAX = 1024;
 /** Array indices of the four counters and of the first poison number. */
 const UP_TO = 0;
 const POISONED = 1;

@@ -20,6 +20,7 @@ import type { Trace } from './envelope.ts';
 import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Message } from './message.ts';
+import { Missed } from './missed.ts';
 import { COURIER } from './program-questions.ts';
 import type { Route } from './routes.ts';
 import { checkFit, type Snapshot, type Snapshots } from './snapshots.ts';
@@ -55,14 +56,6 @@ type Sender = ActorContext & {
   readonly watches: Watches;
 };
 
-/** It is called synchronously, whereas outcomes may wait in the sender's queue behind later deliveries. */
-export type DeliveryObserver = {
-  /** The receiver has ended or does not exist. */
-  failed(receiver: number, n: number): void;
-  /** Called before the receiver can see the delivery. */
-  sending(receiver: number, n: number, confirmed: Confirmations): void;
-};
-
 export class Deliveries {
   private readonly mailbox: Sender;
   private readonly host: Host;
@@ -71,8 +64,8 @@ export class Deliveries {
   private behind: Set<number> | undefined;
   /** Unconfirmed deliveries to all receivers together. */
   pending = 0;
-  /** Only stand-ins have one (remote/missed.ts). */
-  observer: DeliveryObserver | undefined;
+  /** It is created at the first failure, which most senders never have. */
+  missed: Missed | undefined;
 
   constructor(mailbox: Sender, host: Host) {
     this.mailbox = mailbox;
@@ -110,7 +103,7 @@ export class Deliveries {
     channel.last = n;
     channel.items.push({ n, message: this.host.pool.detached(copy), copies, resume, trace });
     this.pending++;
-    this.observer?.sending(route.target, n, channel.confirmed);
+    this.missed?.overtake(route.target, n, channel.confirmed);
     this.send(channel);
   }
 
@@ -241,19 +234,26 @@ export class Deliveries {
   }
 
   /**
-   * A remote receiver may return with its node and confirm later numbers. The mark keeps a restarted courier from taking those for
-   * this one. Other senders get no mark, because they may retry the number.
+   * An ended receiver may return and confirm later numbers, which must not cover this one. A courier never retries a number, so it
+   * marks it at once. A keeper sends nothing later before it has begun again with its oldest letter.
    */
   private fail(route: Route, { n, resume, trace }: Pick<Item, 'n' | 'resume' | 'trace'>): void {
     if (this.isCourier) route.confirmed?.poison(n);
-    this.observer?.failed(route.target, n);
+    else if (!this.isKeeper && route.target >= 0) {
+      this.missed ??= new Missed();
+      this.missed.add(route.target, n);
+    }
     this.settle(resume, trace, err('no-such-actor'));
   }
 
   private leaveBehind({ target }: Route): void {
-    if (this.mailbox.actor.self.name !== KEEPER || target < 0 || this.behind?.has(target)) return;
+    if (!this.isKeeper || target < 0 || this.behind?.has(target)) return;
     this.behind = new Set(this.behind).add(target);
     this.mailbox.watches.addReturn(target, { kind: '\0returned' });
+  }
+
+  private get isKeeper(): boolean {
+    return this.mailbox.actor.self.name === KEEPER;
   }
 
   private get isCourier(): boolean {

@@ -1,23 +1,28 @@
 /**
- * The deliveries of a stand-in that have met an ended receiver, whose sender may not know that yet. If the receiver returns, the
- * confirmation of a later number would cover them too. So they become poison when they are overtaken, which outlasts the session.
- * The others need not, because the next session begins with the oldest unconfirmed delivery.
+ * The deliveries of one sender that have failed because their receiver had ended. If the receiver returns, its confirmation of a
+ * later number would cover them too, and a restarted sender that repeats one would be told that it was handled. So they become poison
+ * when they are overtaken. Until then the sender may still retry them.
  */
-import type { Confirmations } from '../mailbox/confirmations.ts';
-import { type DeliveryObserver, UNCONFIRMED_MAX } from '../mailbox/deliveries.ts';
+import { type Confirmations, POISON_MAX } from './confirmations.ts';
 
-export class Missed implements DeliveryObserver {
+export class Missed {
   /** Numbers that a removed child leaves here do no harm, because only those that its successor never gets are marked. */
   private readonly byReceiver = new Map<number, Set<number>>();
 
-  failed(receiver: number, n: number): void {
+  add(receiver: number, n: number): void {
     const numbers = this.byReceiver.get(receiver) ?? new Set();
     this.byReceiver.set(receiver, numbers.add(n));
-    // The sender awaits no more than this many.
-    if (numbers.size > UNCONFIRMED_MAX) numbers.delete(numbers.values().next().value!);
+    // The confirmations could not hold more marks.
+    if (numbers.size > POISON_MAX) numbers.delete(numbers.values().next().value!);
   }
 
-  sending(receiver: number, n: number, confirmed: Confirmations): void {
+  /** The sender tries this number again, so its earlier failure at this receiver has no more meaning. */
+  retry(receiver: number, n: number): void {
+    this.byReceiver.get(receiver)?.delete(n);
+  }
+
+  /** Marks the failed deliveries before `n` as poison. It must be called before the receiver can see `n`. */
+  overtake(receiver: number, n: number, confirmed: Confirmations): void {
     const numbers = this.byReceiver.get(receiver);
     if (numbers === undefined) return;
     numbers.delete(n);

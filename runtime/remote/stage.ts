@@ -21,7 +21,6 @@ import { SWITCHES } from '../trace/sight.ts';
 import { Addresses } from './addresses.ts';
 import { Attention, type Outbox } from './attention.ts';
 import { freeAnswersOf } from './free-answers.ts';
-import { Missed } from './missed.ts';
 import { Pauses } from './pauses.ts';
 import { DISAGREEMENTS, programPath } from './spread.ts';
 
@@ -291,7 +290,6 @@ export class Stage {
     if (this.isGone(actor)) this.discardUnread(mailbox);
     machine.register.open(actor);
     mailbox.adapter = { commands: {} }; // The thread must not block, because it reads from the network.
-    mailbox.deliveries.observer = new Missed();
     mailboxes.set(actor, mailbox);
     shell.add(mailbox);
     this.ground.host.program.queues.attach(mailbox);

@@ -1,10 +1,10 @@
 /** A transient actor that has stopped itself runs again when its group is restarted. */
 import { expect, onTestFinished, test } from 'vitest';
-import { startSystem } from '#runtime/library.ts';
+import { type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import type { Script } from './fixtures/scripted.ts';
-import { counted, numbersOf, run, scriptedLine } from './scripts.ts';
+import { counted, numbersOf, run, scriptedLine, to, who } from './scripts.ts';
 
 const sendAll: Script = ({ fx, to }) => {
   const receiver = to('group.quitter');
@@ -12,10 +12,11 @@ const sendAll: Script = ({ fx, to }) => {
   fx.ask(receiver, { kind: 'who', key: '' }, { kind: 'done' }, Number.POSITIVE_INFINITY);
 };
 
-test('an actor that runs again is reached by a sender that first tried while it had ended', async () => {
+/** Starts `host`, and a group that is restarted whenever its `crasher` fails. */
+const startWith = async (quitter: object = { thread: '.host' }): Promise<System> => {
   const folder = temporaryFolder('revived-');
   const members = [
-    scriptedLine('quitter', { thread: '.host', restart: 'transient' } as const),
+    scriptedLine('quitter', { ...quitter, restart: 'transient' } as const),
     scriptedLine('crasher', { thread: '.host' }),
   ];
   const group = { name: 'group', intensity: { restarts: 0 }, children: members };
@@ -25,6 +26,44 @@ test('an actor that runs again is reached by a sender that first tried while it 
     await system.stop();
     folder.remove();
   });
+  return system;
+};
+
+const crash = (system: System, path: string): Promise<boolean> =>
+  run(system, path, () => {
+    throw new Error('told to fall');
+  });
+
+const end = async (system: System, path: string): Promise<void> => {
+  await run(system, path, ({ fx }) => fx.stop('normal'));
+  await until(async () => (await who(system, path)) === 'no-such-actor');
+};
+
+const revive = async (system: System, path: string): Promise<void> => {
+  await crash(system, 'group.crasher');
+  await until(async () => (await who(system, path)) === path);
+};
+
+/** Restarts `host`, so that it may use its numbers again. */
+const restartHost = async (system: System): Promise<void> => {
+  await system.inside.restart('host');
+  await until(async () => (await who(system, 'host')) === 'host');
+};
+
+/** Delivers job `n` from `host`, and returns the outcome as the end of its counter's name. */
+const deliver = async (system: System, n: number, key = ''): Promise<string> => {
+  const outcomes = () =>
+    Object.entries(numbersOf(system, 'host')!.counters).filter(([name]) => name.startsWith('done'));
+  const before = new Map(outcomes());
+  const job = JSON.stringify({ kind: 'job', key, n });
+  const code = `({ fx, to }) => fx.deliver(to('group.quitter'), ${job}, ${n}, { kind: 'done' })`;
+  await system.tell(to('host'), { kind: 'run', key: '', code });
+  const [name] = await until(() => outcomes().find(([one, count]) => count !== before.get(one)));
+  return name.slice('done_'.length) || 'ok';
+};
+
+test('an actor that runs again is reached by a sender that first tried while it had ended', async () => {
+  const system = await startWith();
   const isRunning = (): boolean => system.tree().children![1]!.children![0]!.state === 'running';
   await run(system, 'group.crasher', ({ fx, to }) =>
     fx.watch(to('group.quitter'), { kind: 'end' }),
@@ -33,12 +72,54 @@ test('an actor that runs again is reached by a sender that first tried while it 
   await counted(system, 'group.crasher', 'end_normal', 1);
   await run(system, 'host', sendAll);
   await counted(system, 'host', 'done_no_such_actor', 2);
-  await run(system, 'group.crasher', () => {
-    throw new Error('the group gives up');
-  });
+  await crash(system, 'group.crasher');
   await until(isRunning);
   await run(system, 'host', sendAll);
   const outcomes = () => numbersOf(system, 'host')!.counters;
   await until(() => (outcomes().done ?? 0) + outcomes().done_no_such_actor! === 4);
   expect(outcomes().done).toBe(2);
+});
+
+test('a delivery that has failed does not pass for handled once a later one is acknowledged', async () => {
+  const system = await startWith();
+  expect(await deliver(system, 1)).toBe('ok');
+  await end(system, 'group.quitter');
+  expect(await deliver(system, 2)).toBe('no_such_actor');
+  expect(await deliver(system, 3)).toBe('no_such_actor');
+  await revive(system, 'group.quitter');
+  expect(await deliver(system, 3)).toBe('ok');
+  expect(await deliver(system, 4)).toBe('ok');
+  await restartHost(system);
+  const repeated = [];
+  for (const n of [1, 2, 3, 4]) repeated.push(await deliver(system, n));
+  expect(repeated).toEqual(['ok', 'poison', 'ok', 'ok']);
+  expect(numbersOf(system, 'group.quitter')!.counters.job).toBe(3);
+});
+
+test('neither does one that an ended actor got first of all', async () => {
+  const system = await startWith();
+  await end(system, 'group.quitter');
+  expect(await deliver(system, 1)).toBe('no_such_actor');
+  await revive(system, 'group.quitter');
+  expect(await deliver(system, 2)).toBe('ok');
+  await restartHost(system);
+  expect(await deliver(system, 1)).toBe('poison');
+});
+
+test('a failed delivery that another member of a pool has handled stays handled', async () => {
+  const pool = { size: 2, threads: 1, route: 'consistent-hash', by: 'key' };
+  const system = await startWith({ pool });
+  const member = await who(system, 'group.quitter', 'a');
+  await run(system, member, ({ state }) => {
+    state.stashes = true;
+  });
+  const open = deliver(system, 1, 'a');
+  await who(system, 'host');
+  await end(system, member);
+  expect(await open).toBe('no_such_actor');
+  expect(await deliver(system, 1, 'a')).toBe('ok');
+  await revive(system, member);
+  expect(await deliver(system, 2, 'a')).toBe('ok');
+  await restartHost(system);
+  expect(await deliver(system, 1, 'a')).toBe('ok');
 });
