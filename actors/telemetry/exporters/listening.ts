@@ -1,6 +1,5 @@
 /** Flows that routers and switches send to a UDP port, as they come. */
-import { createSocket, type RemoteInfo } from 'node:dgram';
-import type { AddressInfo } from 'node:net';
+import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { pause } from '#native/pause.ts';
 import { bytesOf } from '#proto/flow-batch.ts';
 import { contains, formatIp, parseIp, parseNetwork } from '#proto/ip.ts';
@@ -122,21 +121,30 @@ const receiving = (source: ExporterConfig, { inbox, report, now }: Collector) =>
   };
 };
 
-const DROPPED =
-  'the kernel had no room for packets of exporters, and their flows are lost: this machine is too busy to take them in time';
+const DROPPED = 'the kernel had no room for packets of exporters, and their flows are lost';
 const DROPS_EVERY_MS = 1_000;
 
+/** Many hosts cap the buffer at 208 KiB, which one burst of a router overflows. Linux reports twice what it has granted. */
+const causeOfDrops = (socket: Socket): string => {
+  const grantedBytes = socket.getRecvBufferSize() / 2;
+  if (grantedBytes >= KERNEL_BYTES) return 'this machine is too busy to take them in time';
+  const remedy = `run sysctl -w net.core.rmem_max=${KERNEL_BYTES}, and restart the node`;
+  return `it grants a buffer of only ${Math.round(grantedBytes / 1024)} KiB: ${remedy}`;
+};
+
 /** Reports kernel drops periodically. Returns a function that stops the reporting. */
-const heedDrops = (socket: AddressInfo, { report, now }: Collector): (() => void) => {
+const heedDrops = (socket: Socket, { report, now }: Collector): (() => void) => {
   const say = sayingOf(report, now);
-  const about = `${socket.address} port ${socket.port}`;
+  const place = socket.address();
+  const about = `${place.address} port ${place.port}`;
+  const text = `${DROPPED}: ${causeOfDrops(socket)}`;
   let known = 0;
   const look = (): void => {
-    const dropped = droppedAt(socket) ?? known;
+    const dropped = droppedAt(place) ?? known;
     if (dropped === known) return;
     report.emit('exporter_packets_dropped', dropped - known);
     known = dropped;
-    say(DROPPED, about);
+    say(text, about);
   };
   const timer = setInterval(look, DROPS_EVERY_MS);
   timer.unref();
@@ -155,7 +163,7 @@ const open = (source: ExporterConfig, collector: Collector) => {
   socket.on('message', receiving(source, collector));
   socket.on('listening', () => {
     const { address, port } = socket.address();
-    heeded = heedDrops(socket.address(), collector);
+    heeded = heedDrops(socket, collector);
     report.log('info', 'waiting for flows of exporters', { host: address, port });
   });
   socket.on('error', (error) => {

@@ -1,9 +1,9 @@
 /** The exporter source end to end: packets sent over loopback become flow rows. */
-import { createSocket } from 'node:dgram';
+import { createSocket, Socket } from 'node:dgram';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import actor from '#actors/telemetry/actor.ts';
 import { config, type ExporterConfig } from '#actors/telemetry/config.ts';
 import { collectorOf } from '#actors/telemetry/exporters/listening.ts';
@@ -114,23 +114,32 @@ test('senders that the settings do not name are refused, and the log says so', a
   expect(rows).toEqual([]);
 });
 
-test('packets that the kernel had no room for are counted, and the log says so', async () => {
-  const { reader } = await opened({});
-  const port = Number(/"port":(\d+)/.exec(reader.log.join())?.[1]);
-  const socket = createSocket('udp4');
-  await new Promise<void>((resolve) => socket.connect(port, '127.0.0.1', resolve));
-  // Nothing reads the socket during this synchronous loop, and the kernel buffers only a few megabytes.
-  const sent = 16_000;
-  const packet = Buffer.alloc(1_400);
-  for (let k = 0; k < sent; k += 1) socket.send(packet);
-  const { counters } = reader;
-  const known = (): number =>
-    (counters.exporter_packets ?? 0) + (counters.exporter_packets_dropped ?? 0);
-  await expect.poll(known).toBe(sent);
-  socket.close();
-  expect(counters.exporter_packets_dropped).toBeGreaterThan(0);
-  expect(reader.log.join('\n')).toContain('the kernel had no room for packets of exporters');
-});
+test.each([
+  [4096, /no room for packets of exporters.*too busy/],
+  [208, /no room for packets of exporters.*only 208 KiB.*net.core.rmem_max=4194304/],
+])(
+  'packets that a buffer of %i KiB had no room for are counted, and the log says why',
+  async (kib, why) => {
+    // The cap is a setting of the whole host, so only its report is replaced.
+    const granted = vi.spyOn(Socket.prototype, 'getRecvBufferSize').mockReturnValue(2 * kib * 1024);
+    onTestFinished(() => granted.mockRestore());
+    const { reader } = await opened({});
+    const port = Number(/"port":(\d+)/.exec(reader.log.join())?.[1]);
+    const socket = createSocket('udp4');
+    await new Promise<void>((resolve) => socket.connect(port, '127.0.0.1', resolve));
+    // Nothing reads the socket during this synchronous loop, and the kernel buffers only a few megabytes.
+    const sent = 16_000;
+    const packet = Buffer.alloc(1_400);
+    for (let k = 0; k < sent; k += 1) socket.send(packet);
+    const { counters } = reader;
+    const known = (): number =>
+      (counters.exporter_packets ?? 0) + (counters.exporter_packets_dropped ?? 0);
+    await expect.poll(known).toBe(sent);
+    socket.close();
+    expect(counters.exporter_packets_dropped).toBeGreaterThan(0);
+    expect(reader.log.join('\n')).toMatch(why);
+  },
+);
 
 test('a port that somebody else has is named', async () => {
   const other = createSocket('udp4');
