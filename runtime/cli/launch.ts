@@ -76,8 +76,8 @@ export const openFilesWarning = (): string | undefined => {
   return `this process may open only ${limit} files, and a node can need several hundred: ${MORE_FILES}`;
 };
 
-/** V8 reserves far more than it uses, for each thread and for WebAssembly: about 33 GiB with the default topology. */
-const ADDRESS_SPACE_MIN_GIB = 48;
+/** V8 reserves far more than it uses, above all 8 GiB for each instance of WebAssembly: up to 61 GiB with the default topology. */
+const ADDRESS_SPACE_MIN_GIB = 72;
 
 /** Warns ahead of a failure, because V8 aborts the process as "out of memory", however much memory is free. */
 export const addressSpaceWarning = (): string | undefined => {

@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { filter, firstValueFrom, ReplaySubject, Subject } from 'rxjs';
 import { monotonicMs } from '#native/clock.ts';
+import { declineHugePages } from '#native/huge-pages.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { LogFields } from '#runtime/actor.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
@@ -215,6 +216,10 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
     for (const warning of topology.warnings()) {
       display.say({ level: 'warn', actor: 'runtime', text: formatProblem(warning), fields: {} });
     }
+    await declineHugePages().catch((fault: unknown) => {
+      const text = 'transparent huge pages cannot be turned off, so this node needs more memory';
+      display.say({ level: 'info', actor: 'runtime', text, fields: { reason: String(fault) } });
+    });
     const genesis = await prepareActors(topology.view, actorsRoot);
     if (!genesis.ok) {
       // Ctrl-C may have caused the failure, by ending a program as it was started.

@@ -14,11 +14,21 @@ const SEMI_SPACE_MIN_MIB = 4;
  */
 const YOUNG_MAX_MIB = 12;
 
+/**
+ * V8 would map 512 MiB for the compiled code of each thread, which needs a few. A host with strict overcommit, as is usual for
+ * databases, charges all of it against the memory that its other programs may have.
+ */
+const CODE_MAX_MIB = 128;
+
 /** Without a limit on its heap, a thread keeps V8's own sizes. */
 export const heapLimits = (memoryMb: number | undefined): ResourceLimits =>
   memoryMb === undefined
     ? {}
-    : { maxOldGenerationSizeMb: memoryMb, maxYoungGenerationSizeMb: YOUNG_MAX_MIB };
+    : {
+        maxOldGenerationSizeMb: memoryMb,
+        maxYoungGenerationSizeMb: YOUNG_MAX_MIB,
+        codeRangeSizeMb: CODE_MAX_MIB,
+      };
 
 /** Applies to threads that start after this call. */
 export const widenYoungHeaps = (): void => {

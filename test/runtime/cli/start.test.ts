@@ -354,7 +354,7 @@ test('a start with a low limit of open files warns of it', () => {
 test('a start with a low limit of address space warns of it', () => {
   const { args, dataDir } = start('tick.yaml');
   writeFileSync(dataDir, '');
-  const words = [`ulimit -v ${30 << 20} && exec "$@"`, 'sh', process.execPath, 'runtime/index.js'];
+  const words = [`ulimit -v ${60 << 20} && exec "$@"`, 'sh', process.execPath, 'runtime/index.js'];
   const { stderr } = spawnSync('sh', ['-c', ...words, ...args], { cwd: ROOT, encoding: 'utf8' });
-  expect(stderr).toMatch(/may reserve only 30 GiB.*ulimit -v/);
+  expect(stderr).toMatch(/may reserve only 60 GiB.*ulimit -v/);
 });
