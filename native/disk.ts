@@ -114,13 +114,17 @@ export const isReadOnly = (error: unknown, path: string): boolean => {
 /** Some network file systems cannot sync a folder, and nobody can sync one that they may not read. */
 const CANNOT_SYNC = new Set(['EINVAL', 'ENOTSUP', 'EACCES']);
 
+const ignoreCannotSync = (error: unknown): void => {
+  if (!(error instanceof Error && CANNOT_SYNC.has(codeOf(error)))) throw error;
+};
+
 const syncFolder = (path: string): void => {
   let folder: number | undefined;
   try {
     folder = openSync(path, 'r');
     fsyncSync(folder);
   } catch (error) {
-    if (!(error instanceof Error && CANNOT_SYNC.has(codeOf(error)))) throw error;
+    ignoreCannotSync(error);
   } finally {
     if (folder !== undefined) closeSync(folder);
   }
@@ -132,10 +136,14 @@ export const syncFolderOf = (file: string): void => syncFolder(dirname(file));
 /** Concurrent syncs share a commit of the file system's journal. */
 const SYNCED_AT_ONCE = 16;
 
-export const syncFile = async (path: string): Promise<void> => {
+const syncFile = async (path: string): Promise<void> => {
   const file = await open(path, 'r');
   await file.sync().finally(() => file.close());
 };
+
+/** Makes the files that were created in a folder survive a power failure, without blocking the thread. */
+export const syncFolderAsync = (folder: string): Promise<void> =>
+  syncFile(folder).catch(ignoreCannotSync);
 
 /**
  * Writes a new folder with all its files to the disk. Call it before the folder gets its final name: a rename can reach the disk

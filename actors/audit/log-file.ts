@@ -5,7 +5,7 @@
 import { createReadStream, lstatSync } from 'node:fs';
 import { type FileHandle, open, readdir, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { diskFault } from '#native/disk.ts';
+import { diskFault, syncFolderAsync } from '#native/disk.ts';
 import { codeOf } from '#native/disk-refusal.ts';
 import { makeFolderAsync } from '#native/folders.ts';
 import type { Crypto, KeyPair } from '#proto/crypto.ts';
@@ -111,12 +111,6 @@ const endOf = async (folder: string, crypto: Crypto): Promise<Found> => {
   return { segments, lastSeq: 0, tornBytes: torn, bytes: 0, hash: BEGINNING };
 };
 
-/** A new file is durable only once its folder has been flushed too. */
-const flushFolder = async (folder: string): Promise<void> => {
-  const handle = await open(folder, 'r');
-  await handle.sync().finally(() => handle.close());
-};
-
 /**
  * Whether the last file can be continued under its name. After a restore or logrotate the handle leads to a file that nobody reads, or
  * the name no longer tells the number of the first entry.
@@ -156,7 +150,7 @@ const fileFor = async (
   const next = await open(file, 'a', PRIVATE);
   try {
     const { size } = await next.stat(); // A restore may have brought a file of this name.
-    await flushFolder(folder);
+    await syncFolderAsync(folder);
     await end.handle?.close();
     end.bytes = size;
   } catch (fault) {

@@ -5,7 +5,7 @@
 import { appendFile, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { syncFile } from '#native/disk.ts';
+import { syncFolderAsync } from '#native/disk.ts';
 import { makeFolderAsync } from '#native/folders.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
@@ -90,8 +90,8 @@ export const openJournal = ({ dataDir, system, log }: Port): Journal => {
         if (!hasLog) return;
         const made = await makeFolderAsync(folder);
         await appendFile(file, lineOf(call), { mode: 0o600, flush: true });
-        await syncFile(folder);
-        if (made !== undefined) await syncFile(dataDir);
+        await syncFolderAsync(folder);
+        if (made !== undefined) await syncFolderAsync(dataDir);
       });
     },
     remove: (note) => void inTurn(note, (file) => rm(file, { force: true })),
