@@ -10,6 +10,18 @@ const CONNECTIONS_MAX = 64;
 
 export type OwnerSocket = { close(): Promise<void> };
 
+const NO_SOCKETS =
+  'its file system has no Unix sockets or no file modes, like Windows drives, shared folders of virtual machines and SMB: ' +
+  'give a node.dataDir on a local Linux file system';
+
+const explained = (fault: NodeJS.ErrnoException, path: string): Error => {
+  const options = { cause: fault };
+  if (fault.code === 'ENOTSUP' || fault.code === 'EPERM')
+    return new Error(`${path} cannot be made, because ${NO_SOCKETS}`, options);
+  const tooLong = `the path ${path} is too long for a Unix socket: give a shorter node.dataDir`;
+  return fault.code === 'EINVAL' ? new Error(tooLong, options) : fault;
+};
+
 /** Replaces a socket that nobody listens on. The caller must hold the lock on the folder. */
 export const listenForOwner = async (server: Server, path: string): Promise<OwnerSocket> => {
   await makeFolderAsync(dirname(path));
@@ -29,14 +41,17 @@ export const listenForOwner = async (server: Server, path: string): Promise<Owne
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
   });
-  await new Promise<void>((listening, failed) => {
-    server.once('error', (fault: NodeJS.ErrnoException) => {
-      const remedy = `the path ${path} is too long for a Unix socket: give a shorter node.dataDir`;
-      failed(fault.code === 'EINVAL' ? new Error(remedy, { cause: fault }) : fault);
+  try {
+    await new Promise<void>((listening, failed) => {
+      server.once('error', failed);
+      server.listen(path, listening);
     });
-    server.listen(path, listening);
-  });
-  await chmod(path, 0o600);
+    await chmod(path, 0o600);
+  } catch (fault) {
+    // A socket that other users could open must not stay.
+    server.close();
+    throw explained(fault as NodeJS.ErrnoException, path);
+  }
   return {
     close: async () => {
       const closed = new Promise<void>((done) => server.close(() => done()));

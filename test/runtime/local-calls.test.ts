@@ -1,9 +1,11 @@
+import { createServer } from 'node:net';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { queryObjects } from 'node:v8';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLost } from '#runtime/cli/running-node.ts';
 import { connectCalls, serveCalls } from '#runtime/control/local-calls.ts';
+import { listenForOwner } from '#runtime/control/owner-socket.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
 const socketIn = (...names: readonly string[]): string => {
@@ -31,6 +33,20 @@ test('a folder whose path is too long for a socket is refused with the remedy', 
     /calls\.sock is too long for a Unix socket: give a shorter node\.dataDir/,
   );
 });
+
+test.each(['ENOTSUP', 'EPERM'])(
+  'a file system that refuses sockets with %s is named with the remedy',
+  async (code) => {
+    const server = createServer();
+    server.listen = () => {
+      server.emit('error', Object.assign(new Error(code), { code }));
+      return server;
+    };
+    await expect(listenForOwner(server, socketIn('calls.sock'))).rejects.toThrow(
+      /calls\.sock cannot be made.*no Unix sockets.*node\.dataDir on a local/,
+    );
+  },
+);
 
 test('a call that the node does not have is refused with the remedy', async () => {
   const socket = socketIn('calls.sock');
