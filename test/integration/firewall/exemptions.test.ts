@@ -62,7 +62,7 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     for (const port of [PORT, REFLECTED]) await gateway.ask({ op: 'listen', port });
     give(world.attacker, 'wire', `${LINK_LOCAL}/16`);
     gateway.configure('route add 169.254.0.0/16 dev outside');
-    const chain = `chain out { type filter hook output priority 0; udp dport ${REFLECTED} udp sport set 123; }`;
+    const chain = `chain outbound { type filter hook output priority 0; udp dport ${REFLECTED} udp sport set 123; }`;
     world.attacker.exec('nft', `table inet reflector { ${chain}; }`);
     // Neighbour discovery must finish before packets are counted.
     await vi.waitUntil(async () => (await fate(PARTNER)) === 'passes', PATIENCE_MS);

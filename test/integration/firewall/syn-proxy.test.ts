@@ -29,8 +29,8 @@ const QUIET_SERVICE = `require('node:net').createServer((socket) => {
 
 /** Keeps the web service out of connection tracking, as busy servers do. */
 const UNTRACKING = `table ip untracking {
-  chain in { type filter hook prerouting priority raw; tcp dport ${WEB_PORT} notrack; }
-  chain out { type filter hook output priority raw; tcp sport ${WEB_PORT} notrack; }; }`;
+  chain inbound { type filter hook prerouting priority raw; tcp dport ${WEB_PORT} notrack; }
+  chain outbound { type filter hook output priority raw; tcp sport ${WEB_PORT} notrack; }; }`;
 
 const startIn = ({ name }: Namespace, ...command: readonly string[]) => {
   const child = spawn('ip', ['netns', 'exec', name, ...command]);

@@ -7,10 +7,10 @@ import { entryOf, KINDS } from './backends.ts';
 
 const PORT = 8080;
 const FLOW = { from: ATTACKER[4], to: VICTIM[4], port: PORT };
-const UNTRACKING = `table ip untracking { chain in {
+const UNTRACKING = `table ip untracking { chain inbound {
   type filter hook prerouting priority raw; udp dport ${PORT} notrack; }; }`;
 /** Turns pings into queries for multicast listeners, which the kernel never tracks. */
-const QUERYING = `table ip6 querying { chain out {
+const QUERYING = `table ip6 querying { chain outbound {
   type filter hook postrouting priority 0; icmpv6 type echo-request icmpv6 type set 130; }; }`;
 
 for (const { name, has, needs, backend: backendIn } of KINDS) {

@@ -115,7 +115,7 @@ describe.skipIf(!has)(`with nftables, on a published address ${needs}`, () => {
 
   test('a server may talk to its own port, although that is translated to another', async () => {
     const fromNtp = `ip saddr ${attackers(4, TIME_SERVER)} udp sport set ${NTP}`;
-    const chain = `chain out { type filter hook output priority 0; ${fromNtp}; }`;
+    const chain = `chain outbound { type filter hook output priority 0; ${fromNtp}; }`;
     world.attacker.exec('nft', `table inet ntp { ${chain}; }`);
     await enforce(limitOf(HOSTS, 2 * SENT));
     expect([await send(TIME_SERVER, 4, NTP), await send(TIME_SERVER)]).toEqual([SENT, 0]);

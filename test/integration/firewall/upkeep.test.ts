@@ -53,7 +53,7 @@ for (const { name, has, needs, backend: backendIn, shown } of KINDS) {
                 world.victim.exec('nft', 'insert', 'rule', 'inet', 'cybermesh', 'input', 'accept'),
             ]
           : [
-              () => world.victim.exec('iptables', '-F'),
+              () => world.victim.exec('iptables', '-w', '-F'),
               () => world.victim.exec('iptables', '-D', 'INPUT', '-j', 'CYBERMESH-INPUT'),
               () => world.victim.exec('iptables', '-I', 'CYBERMESH-IN', '-j', 'ACCEPT'),
               () => world.victim.exec('ipset', 'flush', 'cybermesh_i4d_net'),
@@ -160,7 +160,7 @@ for (const { name, has, needs, backend: backendIn, shown } of KINDS) {
       await backend.clear();
       expect(state()).toBe(before);
       expect(shown(victim)).not.toMatch(/table inet cybermesh|CYBERMESH|cybermesh_/);
-      victim.exec('iptables', '-F');
+      victim.exec('iptables', '-w', '-F');
       victim.exec('iptables', '-X', 'OTHERS');
     });
 

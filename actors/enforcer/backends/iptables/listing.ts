@@ -93,7 +93,8 @@ export const parseRules = (text: string): Rules => {
   for (const line of text.split('\n')) {
     const chain = /^:(\S+)/.exec(line)?.[1];
     if (chain?.startsWith(`${CHAIN}-`) === true) chains.push(chain);
-    const [, count, rule = ''] = /^\[(\d+):\d+\] (.+)$/.exec(line) ?? [];
+    // Version 1.8.7 ends a rule that has no target with a space.
+    const [, count, rule = ''] = /^\[(\d+):\d+\] (.+)$/.exec(line.trimEnd()) ?? [];
     const hook = HOOKS.find((one) => rule.startsWith(`-A ${one} `));
     const isJump = hook !== undefined && rule.includes(`-j ${CHAIN}-`);
     if (isJump) jumps.push(rule);

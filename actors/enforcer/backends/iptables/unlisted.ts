@@ -30,6 +30,18 @@ const FAILING = `-D ${CHAIN}-NONE -j DROP`;
 /** How iptables fails at a jump into a missing chain. It then names the line of the commit, not that of the jump. */
 const NO_TARGET = new RegExp(`Chain '${CHAIN}-(?:${HOOKS.join('|')})' does not exist`);
 
+const lineIn = (text: string): number => Number(/\bline:? (\d+)/.exec(text)?.[1]);
+
+/** Returns `rule` once if the table has it at all. */
+const oneCopyOf = async (
+  restore: Restore,
+  rule: string,
+): Promise<Result<readonly string[], Fault>> => {
+  const checked = await restore(['*filter', rule.replace(/^-A/, '-C'), 'COMMIT\n'].join('\n'));
+  if (checked.ok) return ok([rule]);
+  return lineIn(checked.error.text) >= 2 ? ok([]) : checked;
+};
+
 /**
  * Returns `rule` as many times as the table has it. A transaction that is never committed deletes the rule again and again, and the
  * error names the first line that finds no copy. The option `--test` would not look at the table.
@@ -40,13 +52,16 @@ const copiesOf = async (
   most = COPIES_MAX,
 ): Promise<Result<readonly string[], Fault>> => {
   const deletions = Array<string>(most).fill(rule.replace(/^-A/, '-D'));
-  const tried = await restore(['*filter', ...deletions, FAILING, 'COMMIT\n'].join('\n'));
+  const lines = ['*filter', ...deletions, FAILING, 'COMMIT\n'];
+  const tried = await restore(lines.join('\n'));
   if (tried.ok || NO_TARGET.test(tried.error.text)) return ok([]);
   if (UNPARSED.test(tried.error.text)) {
     // This error names no line. If even the first copy may be behind that rule, a further one could meter each packet twice.
     return most > 1 ? copiesOf(restore, rule, 1) : err({ code: 'rejected', reason: UNREADABLE });
   }
-  const line = Number(/\bline:? (\d+)/.exec(tried.error.text)?.[1]);
+  const line = lineIn(tried.error.text);
+  // Version 1.8.7 names the line of the commit for every error, so it cannot count copies.
+  if (line === lines.length) return oneCopyOf(restore, rule);
   return line >= 2 ? ok(Array<string>(line - 2).fill(rule)) : tried;
 };
 
