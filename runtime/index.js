@@ -68,7 +68,12 @@ const delegate = () => {
     process.on(signal, () => child.kill(signal));
   }
   child.on('error', (fault) => {
-    console.error(`cannot start ${pinned}: ${fault.message}\nRun "npm ci" first.`);
+    // A program whose loader is missing fails as if the program itself were.
+    const lacksLoader = fault.code === 'ENOENT' && existsSync(pinned);
+    const remedy = lacksLoader
+      ? 'It needs glibc in its usual place, which Alpine and NixOS lack: use another system, or a container of one.'
+      : 'Run "npm ci" first.';
+    console.error(`cannot start ${pinned}: ${fault.message}\n${remedy}`);
     process.exit(1);
   });
   child.on('exit', (code, signal) => {

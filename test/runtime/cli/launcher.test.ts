@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '#test/kit/machine/ports.ts';
@@ -56,6 +56,22 @@ withOlder(
       'console.log(process.versions.node.split(".")[0], process.argv.slice(2).join()); process.exit(78);';
     const done = await launch(older!, [packageWith('exit', main), 'a', '-o', 'json']).done;
     expect(done).toMatchObject({ code: 78, stdout: '24 a,-o,json\n', stderr: '' });
+  },
+);
+
+withOlder(
+  'a pinned Node without its loader is not taken for a missing one (needs an older Node)',
+  async () => {
+    const folder = packageWith('musl', '');
+    const pinned = path.join(folder, '../node_modules/.bin/node');
+    rmSync(pinned);
+    expect((await launch(older!, [folder]).done).stderr).toContain('Run "npm ci" first');
+    // The kernel reports a missing interpreter as it reports a missing loader of glibc.
+    writeFileSync(pinned, '#!/absent/ld-linux.so\n', { mode: 0o755 });
+    expect(await launch(older!, [folder]).done).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/needs glibc.*Alpine/),
+    });
   },
 );
 
