@@ -264,7 +264,13 @@ for (const program of [SOFTFLOWD, PMACCT, FPROBE, OPEN_VSWITCH]) {
         [...packets],
         folder.path,
       );
-      expect(read).toEqual(linesOf(dumped.map((one) => dumpedRow(one, form))));
+      const expected = linesOf(dumped.map((one) => dumpedRow(one, form)));
+      // nfdump 1.7.5 gives no times for the two directions of the exporter's very first flow.
+      const untimed = (line: string): string => line.replace(/ \d+ \d+$/, ' 0 0');
+      const lost = expected.filter((line) => line.endsWith(' 0 0')).slice(0, 2);
+      expect(read.map((line) => (lost.includes(untimed(line)) ? untimed(line) : line))).toEqual(
+        expected,
+      );
     });
   });
 }
