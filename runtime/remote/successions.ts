@@ -74,7 +74,7 @@ export class Successions {
   private succeed({ index, deliveries, local }: Mailbox): void {
     const { peer } = this;
     const next = peer.rise(index, peer.standIns.get(index));
-    next.deliveries.observer = deliveries.observer;
+    next.deliveries.missed = deliveries.missed;
     if (peer.debts.isSpent(index)) this.stage.ignore(next);
     // The restarted actor redelivers these, but its node treats them as duplicates and waits for the outcome of the originals.
     for (const { n, message, resume } of deliveries.unconfirmed()) {
