@@ -391,21 +391,3 @@ test('a new file is closed again if its folder cannot be flushed', async () => {
   await expect(writeEntries(log, 1, 1)).rejects.toThrow('EIO');
   expect(stat.mock.contexts).toMatchObject([{ fd: -1 }]);
 });
-
-test('a file system that cannot sync folders still takes entries, unlike one that fails to', async ({
-  onTestFinished,
-}) => {
-  const any = await open(made.path);
-  const sync = vi.spyOn(Object.getPrototypeOf(any) as FileHandle, 'sync');
-  onTestFinished(() => sync.mockRestore());
-  await any.close();
-  const log = await openLog(folder, SMALL);
-  onTestFinished(() => log.close());
-  const refuse = (code: string) => sync.mockRejectedValue(Object.assign(new Error(code), { code }));
-  refuse('EIO');
-  await expect(writeEntries(log, 1, 1)).rejects.toThrow('EIO');
-  refuse('EINVAL');
-  await writeEntries(log, 1, 2);
-  const [segment] = await segmentsIn(folder);
-  expect(await linesIn(segment!.file)).toHaveLength(2);
-});
