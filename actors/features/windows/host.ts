@@ -148,6 +148,9 @@ export type Host = Counted &
     strangerSecond: number;
     /** Hash of the ends and the port of such a refusal by SSH, until a login there follows it; 0 = none. */
     firstRefusal: number;
+    /** How many SSH sessions in a row were refused there, and when the last one was (logins.ts). */
+    refusedSessions: number;
+    refusedSessionSecond: number;
     /** How many refused logins are still excused as typos by the host's successful logins (logins.ts). */
     typosDue: number;
     /** The TTL of the newest traceroute probe, and the number of probes with that TTL. */
@@ -218,6 +221,8 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     authPort: 0,
     datagramLoginSecond: 0,
     strangerSecond: 0,
+    refusedSessions: 0,
+    refusedSessionSecond: 0,
     firstRefusal: 0,
     typosDue: 0,
     systems: 0,
@@ -282,6 +287,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetAnswerSizes(host);
   forgetVisits(host);
   host.datagramLoginSecond = host.strangerSecond = host.firstRefusal = host.typosDue = 0;
+  host.refusedSessions = host.refusedSessionSecond = 0;
   host.botSecond = host.fresh = host.freshUs = host.missedSecond = host.spareHandshakes = 0;
   host.authPort = host.hop.ttl = host.hop.probes = host.reportsDue = host.transfersDue = 0;
   host.reportsPossible = host.domain.hash = host.domain.lead = 0;

@@ -7,9 +7,10 @@ import { isKept } from './failures.ts';
 import { FTP, haveTransferred } from './ftp-transfers.ts';
 import type { Host } from './host.ts';
 import { isNewRefusal } from './refused-requests.ts';
+import type { Segment } from './segment.ts';
 import { isProxy } from './shared-address.ts';
 import { mix, pair, pairOfEquals } from './sketch.ts';
-import { hasOneLogin, SSH_PREFACES } from './ssh-logins.ts';
+import { hasOneLogin, isTurnedAway, SSH_PREFACES } from './ssh-logins.ts';
 import { isTold } from './told-services.ts';
 import { isWeb, type Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
@@ -192,17 +193,42 @@ const isRemembered = (windows: Windows, what: number): boolean => {
   return isKept(windows, windows.ownCalls, pairOfEquals(sourceHash, destinationHash), what);
 };
 
+const serviceOf = ({ sourceHash, destinationHash }: Segment, port: number): number =>
+  pair(pairOfEquals(sourceHash, destinationHash), port);
+
+/**
+ * OpenSSH 9.8 and newer turns a client away after four refused sessions in quick succession (PerSourcePenalties). The last of
+ * them may still be open then. An overloaded server turns anybody away in the same words, so fewer refusals mean nothing.
+ */
+const PENALTY_SESSIONS_MIN = 3;
+const PENALTY_KEPT_S = 60;
+
+const isStillRefused = ({ segment }: Windows, host: Host, port: number): boolean =>
+  segment.second - host.refusedSessionSecond <= PENALTY_KEPT_S &&
+  host.firstRefusal === serviceOf(segment, port);
+
+/** Counts a session that an SSH server denies its client for earlier failures, as the refusal that an older server would have sent. */
+export const countPenalty = (windows: Windows, client: Host, turn: Turn, port: number): void => {
+  if (client.refusedSessions < PENALTY_SESSIONS_MIN || !isTurnedAway(turn)) return;
+  if (!isStillRefused(windows, client, port)) return;
+  plus(client, C.guesses);
+  plus(client, C.authSessions);
+};
+
 /**
  * Notes a refusal by a service that has not let the client in before. A script may try an SSH key before it installs it, so one
  * refused session counts only if another follows before a login there.
  */
-const noteStranger = ({ segment }: Windows, host: Host, turn: Turn, port: number): void => {
+const noteStranger = (windows: Windows, host: Host, turn: Turn, port: number): void => {
+  const { segment } = windows;
   if (turn.speech !== SPEECH.ssh) {
     host.strangerSecond = segment.second;
     return;
   }
   if (host.firstRefusal !== 0) host.strangerSecond = segment.second;
-  host.firstRefusal = pair(pairOfEquals(segment.sourceHash, segment.destinationHash), port);
+  host.refusedSessions = isStillRefused(windows, host, port) ? host.refusedSessions + 1 : 1;
+  host.refusedSessionSecond = segment.second;
+  host.firstRefusal = serviceOf(segment, port);
 };
 
 /** The weight of a login that a proxy has forwarded. Its users together mistype as often as one machine guesses. */

@@ -31,7 +31,7 @@ import { type Host, LENGTH_CLASSES, notePeer, TOP_PEERS } from './host.ts';
 import { find } from './host-table.ts';
 import { heedCallout, heedIntrusion } from './intrusions.ts';
 import { noteArrival, openPool } from './leases.ts';
-import { countLogins, noteWork } from './logins.ts';
+import { countLogins, countPenalty, noteWork } from './logins.ts';
 import { isNewlyLost } from './lost-names.ts';
 import { allowForLoss } from './lost-packets.ts';
 import { noteNames } from './named-places.ts';
@@ -191,6 +191,7 @@ const countParties = (
     if (turn.isOvertaken && !ahead) noteOvertaken(beginner, p.second);
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);
     if (hasNews) countTurn(windows, beginner, turn, port);
+    if (turn.closed) countPenalty(windows, beginner, turn, port);
     if (isSlowRequest(windows, turn))
       plus(beginner, C.slowRequests, followHeartbeat(windows.connections, p, beginner));
     if (hasNews) countService(beginner, turn, p.payloadBytes);

@@ -64,6 +64,13 @@ export const SSH_PREFACES = 2;
 export const hasOneLogin = (turn: Turn): boolean =>
   turn.speech === SPEECH.ssh && turn.refusals <= SSH_PREFACES + 1;
 
+/** The size of OpenSSH's "Not allowed at this time", which it sends instead of its banner. */
+const NOTICE_BYTES = 26;
+
+/** Whether a server closes a new connection with no more than a short notice. The client may not have named its protocol by then. */
+export const isTurnedAway = (turn: Turn): boolean =>
+  turn.closed && !turn.fromInitiator && turn.answerBytes <= NOTICE_BYTES && turn.seconds <= 1;
+
 /** A larger sequence gap cannot be part of a login. */
 const GAP_BYTES_MAX = 65_535;
 

@@ -57,12 +57,12 @@ export const openssh: Service = {
     const kind = site.rng.pick(['ed25519', 'ecdsa', 'rsa']);
     await site.servers.succeed(['ssh-keygen', '-q', '-N', '', '-t', kind, '-f', 'host']);
     await site.servers.succeed(['ssh-keygen', '-q', '-N', '', '-t', 'ed25519', '-f', 'client']);
-    // From version 9.8 the server would turn a guesser away after four passwords. Older versions refuse the setting against that.
+    // From version 9.8 the server would also turn away monitors, which never log in. Older versions refuse the setting against that.
     const { stdout: known } = await site.servers.run([programOf('sshd')!, '-G', '-f', 'none']);
     const file = settings(
       site,
       'sshd.conf',
-      ...(known.includes('persourcepenalties') ? ['PerSourcePenalties no'] : []),
+      ...(known.includes('persourcepenalties') ? ['PerSourcePenalties noauth:0'] : []),
       ...[`ListenAddress ${SERVER}:${port}`, `HostKey ${site.folder}/host`, 'PidFile none'],
       ...[`AuthorizedKeysFile ${site.folder}/client.pub`, 'StrictModes no', 'UsePAM no'],
       'Subsystem sftp internal-sftp',
