@@ -146,11 +146,8 @@ export type Host = Counted &
     datagramLoginSecond: number;
     /** When a login was last refused by a service that has not let its client in before. */
     strangerSecond: number;
-    /** Hash of the ends and the port of such a refusal by SSH, until a login there follows it; 0 = none. */
-    firstRefusal: number;
-    /** How many SSH sessions in a row were refused there, and when the last one was (logins.ts). */
-    refusedSessions: number;
-    refusedSessionSecond: number;
+    /** Such refusals in a row by one SSH server. `service` is the hash of the ends and the port, and 0 once a login there follows. */
+    readonly sshRefusals: { service: number; count: number; second: number };
     /** How many refused logins are still excused as typos by the host's successful logins (logins.ts). */
     typosDue: number;
     /** The TTL of the newest traceroute probe, and the number of probes with that TTL. */
@@ -221,9 +218,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     authPort: 0,
     datagramLoginSecond: 0,
     strangerSecond: 0,
-    refusedSessions: 0,
-    refusedSessionSecond: 0,
-    firstRefusal: 0,
+    sshRefusals: { service: 0, count: 0, second: 0 },
     typosDue: 0,
     systems: 0,
     systemsBefore: 0,
@@ -286,8 +281,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetClients(host);
   forgetAnswerSizes(host);
   forgetVisits(host);
-  host.datagramLoginSecond = host.strangerSecond = host.firstRefusal = host.typosDue = 0;
-  host.refusedSessions = host.refusedSessionSecond = 0;
+  host.datagramLoginSecond = host.strangerSecond = host.sshRefusals.service = host.typosDue = 0;
   host.botSecond = host.fresh = host.freshUs = host.missedSecond = host.spareHandshakes = 0;
   host.authPort = host.hop.ttl = host.hop.probes = host.reportsDue = host.transfersDue = 0;
   host.reportsPossible = host.domain.hash = host.domain.lead = 0;

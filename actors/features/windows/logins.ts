@@ -182,7 +182,7 @@ export const noteWork = (
   }
   if (works) acquaint(windows.ownCalls, ends, workedAt(port), second);
   acquaint(windows.ownCalls, ends, admittedAt(port), second);
-  if (client?.firstRefusal === pair(ends, port)) client.firstRefusal = 0;
+  if (client?.sshRefusals.service === pair(ends, port)) client.sshRefusals.service = 0;
   if (isIn && turn.closed && client?.authPort === port) {
     client.typosDue = Math.min(TYPOS_DUE_MAX, client.typosDue + TYPOS_PER_LOGIN);
   }
@@ -203,13 +203,13 @@ const serviceOf = ({ sourceHash, destinationHash }: Segment, port: number): numb
 const PENALTY_SESSIONS_MIN = 3;
 const PENALTY_KEPT_S = 60;
 
-const isStillRefused = ({ segment }: Windows, host: Host, port: number): boolean =>
-  segment.second - host.refusedSessionSecond <= PENALTY_KEPT_S &&
-  host.firstRefusal === serviceOf(segment, port);
+const isStillRefused = ({ segment }: Windows, { sshRefusals }: Host, port: number): boolean =>
+  segment.second - sshRefusals.second <= PENALTY_KEPT_S &&
+  sshRefusals.service === serviceOf(segment, port);
 
 /** Counts a session that an SSH server denies its client for earlier failures, as the refusal that an older server would have sent. */
 export const countPenalty = (windows: Windows, client: Host, turn: Turn, port: number): void => {
-  if (client.refusedSessions < PENALTY_SESSIONS_MIN || !isTurnedAway(turn)) return;
+  if (client.sshRefusals.count < PENALTY_SESSIONS_MIN || !isTurnedAway(turn)) return;
   if (!isStillRefused(windows, client, port)) return;
   plus(client, C.guesses);
   plus(client, C.authSessions);
@@ -225,10 +225,11 @@ const noteStranger = (windows: Windows, host: Host, turn: Turn, port: number): v
     host.strangerSecond = segment.second;
     return;
   }
-  if (host.firstRefusal !== 0) host.strangerSecond = segment.second;
-  host.refusedSessions = isStillRefused(windows, host, port) ? host.refusedSessions + 1 : 1;
-  host.refusedSessionSecond = segment.second;
-  host.firstRefusal = serviceOf(segment, port);
+  const { sshRefusals } = host;
+  if (sshRefusals.service !== 0) host.strangerSecond = segment.second;
+  sshRefusals.count = isStillRefused(windows, host, port) ? sshRefusals.count + 1 : 1;
+  sshRefusals.second = segment.second;
+  sshRefusals.service = serviceOf(segment, port);
 };
 
 /** The weight of a login that a proxy has forwarded. Its users together mistype as often as one machine guesses. */
