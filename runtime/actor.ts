@@ -328,7 +328,7 @@ export type IoPort<Self extends Message> = {
   native<T>(call: () => Promise<T>): Promise<T>;
   /** A view of the running system, for actors that display it (API, debug console). */
   readonly system: SystemView;
-  /** Runs an exported function of a module on the pool of worker threads (CPU-bound batches). */
+  /** Runs an exported function of a module on the pool of worker threads (CPU-bound batches). Its errors lose fields such as `code`. */
   pool<T>(module: URL, task: string, argument: unknown): Promise<T>;
 };
 

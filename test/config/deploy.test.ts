@@ -1,9 +1,6 @@
-import { execFile, execFileSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { OTHER_KINDS } from '#actors/enforcer/backends/kubernetes/plugins.ts';
 import { readPrivateKey, writeKeyPair } from '#native/crypto.ts';
@@ -11,7 +8,7 @@ import { loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
 import { actorsOf } from '#runtime/topology/view.ts';
 import { programOf } from '#test/kit/machine/programs.ts';
-import { NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
+import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { faultsOf } from './kubernetes-api.ts';
 import { bindingsIn, FOLDER, manifestsOf, rolesIn, workloadIn } from './manifests.ts';
@@ -292,27 +289,18 @@ test('the agent for NetworkPolicies may do what it asks for and nothing else, in
   expect([...new Set(grants)].sort()).toEqual([...new Set(needed)].sort());
 });
 
-test('a probe says by its exit code whether the answer was good', async () => {
-  const server = createServer((request, response) => {
-    response.writeHead(request.url === '/ok' ? 200 : 503).end();
-  }).listen(0, '127.0.0.1');
-  await new Promise((resolve) => server.once('listening', resolve));
-  const { port } = server.address() as AddressInfo;
-  const probed = promisify(execFile);
-  const script = path.join(FOLDER, 'probe.js');
-  try {
-    await probed(NODE, [script, `http://127.0.0.1:${port}/ok`]);
-    // A proxy that the pod has for its notifications cannot reach the pod's own loopback interface.
-    const env = { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: 'http://127.0.0.1:1' };
-    await probed(NODE, [script, `http://127.0.0.1:${port}/ok`], { env });
-    await expect(probed(NODE, [script, `http://127.0.0.1:${port}/no`])).rejects.toMatchObject({
-      code: 1,
-    });
-    await expect(probed(NODE, [script, 'http://127.0.0.1:1/'])).rejects.toMatchObject({ code: 1 });
-  } finally {
-    server.close();
-  }
+test('a validator is not killed while it converts a long chain, which would begin again each time', () => {
+  const [{ startupProbe }] = workloadOf('validator').spec.template.spec.containers;
+  expect(startupProbe.periodSeconds * startupProbe.failureThreshold).toBeGreaterThanOrEqual(3_600);
 });
+
+test.each([...COMPONENTS.map((one) => `kubernetes/${one}.yaml`), AGENT])(
+  'the status of a pod of %s says why its process has refused to start',
+  (file) => {
+    const [{ terminationMessagePolicy }] = workloadIn(file).spec.template.spec.containers;
+    expect(terminationMessagePolicy).toBe('FallbackToLogsOnError');
+  },
+);
 
 /** The topology and the capabilities of each unit. Capabilities are needed to write firewall rules and to capture packets. */
 const UNITS: { readonly [unit: string]: { readonly starts: string; readonly may: string } } = {

@@ -135,11 +135,21 @@ export const clientError = (error: Error & { readonly code?: string }, socket: S
   socket.destroySoon();
 };
 
-/** Logs each request when it ends. */
+const PROBES = /\/(?:health|ready)$/;
+
+/** Whether a probe has got a good answer. It comes every few seconds, and would be most of the log. */
+const isRoutine = ({ routeOptions, headers }: FastifyRequest, reply: FastifyReply): boolean =>
+  reply.statusCode === 200 &&
+  reply.raw.writableFinished &&
+  headers[REQUEST_ID] === undefined &&
+  PROBES.test(routeOptions.url ?? '');
+
+/** Logs a request when it ends. */
 const requestLog = (port: IoPort<Self>) => {
   const log = limitedLog(port.log);
   return (request: FastifyRequest, reply: FastifyReply): void => {
     port.emit('request_seconds', reply.elapsedTime / 1000);
+    if (isRoutine(request, reply)) return;
     log('info', 'request', {
       requestId: request.id,
       method: request.method,

@@ -65,6 +65,7 @@ spec:
         - name: detector
           image: registry.example.org/cybermesh:0.1.0
           workingDir: /opt/cybermesh
+          terminationMessagePolicy: FallbackToLogsOnError
           command: [node_modules/.bin/node, runtime/index.js, start, config/detector.yaml]
           envFrom:
             - configMapRef: { name: cybermesh }
@@ -108,7 +109,7 @@ spec:
                     "http://127.0.0.1:9441/api/v1/ready",
                   ],
               }
-            periodSeconds: 5
+            periodSeconds: 10
             timeoutSeconds: 5
           resources:
             requests: { cpu: "1", memory: 1Gi }

@@ -86,6 +86,7 @@ spec:
         - name: validator
           image: registry.example.org/cybermesh:0.1.0
           workingDir: /opt/cybermesh
+          terminationMessagePolicy: FallbackToLogsOnError
           command: [/bin/sh, -c]
           args:
             - >-
@@ -113,7 +114,8 @@ spec:
               }
             periodSeconds: 2
             timeoutSeconds: 5
-            failureThreshold: 60
+            # An upgrade converts the chain before the API listens, at a minute per million detections. A kill would undo that work.
+            failureThreshold: 1800
           livenessProbe:
             exec:
               {
@@ -137,7 +139,7 @@ spec:
                     "http://127.0.0.1:9442/api/v1/ready",
                   ],
               }
-            periodSeconds: 5
+            periodSeconds: 10
             timeoutSeconds: 5
           resources:
             requests: { cpu: 500m, memory: 512Mi }

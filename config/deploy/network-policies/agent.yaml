@@ -75,6 +75,7 @@ spec:
         - name: enforcer
           image: registry.example.org/cybermesh:0.1.0
           workingDir: /opt/cybermesh
+          terminationMessagePolicy: FallbackToLogsOnError
           command: [node_modules/.bin/node, runtime/index.js, start, config/enforcer.yaml]
           envFrom:
             - configMapRef: { name: cybermesh }
@@ -120,7 +121,7 @@ spec:
                     "http://127.0.0.1:9443/api/v1/ready",
                   ],
               }
-            periodSeconds: 5
+            periodSeconds: 10
             timeoutSeconds: 5
           resources:
             requests: { cpu: 50m, memory: 384Mi }

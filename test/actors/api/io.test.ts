@@ -280,6 +280,16 @@ test('the request id of the client is echoed and stands in the log line', async 
     .toMatchObject({ requestId: 'abc-1', method: 'GET', path: '/api/v1/blocks/zzz', status: 400 });
 });
 
+test('a probe is logged only if it fails, or if its client has given it an id', async () => {
+  const { get, log } = await host();
+  expect((await get('/health')).status).toBe(200);
+  expect((await get('/health?no=1')).status).toBe(400);
+  await get('/health', { headers: { 'x-request-id': 'abc-2' } });
+  const logged = () => log.filter(({ text }) => text === 'request').map(({ fields }) => fields);
+  await expect.poll(() => logged().length).toBeGreaterThanOrEqual(2);
+  expect(logged()).toMatchObject([{ status: 400 }, { requestId: 'abc-2' }]);
+});
+
 test('of a query, the log line has only names, numbers and flags', async () => {
   const { get, log } = await host();
   await get('/policies?limit=5&auth=hunter2&active=true&hunter2');
