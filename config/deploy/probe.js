@@ -3,7 +3,6 @@
  * from inside a container; plain JavaScript, so that it starts at once. An API with TLS or accounts is asked through its socket in the
  * data folder.
  */
-// An import of `node:http` would also load a WebSocket client, which doubles the cost of each probe.
 const { urlToHttpOptions } = process.getBuiltinModule('node:url');
 
 const TIMEOUT_S = 4;
@@ -16,6 +15,7 @@ const dataDir = process.env.CYBERMESH_NODE__DATADIR;
 /** The response, or the error where nobody answers. The default agent and `fetch` would go through a proxy that the environment names. */
 const ask = (protocol, place) =>
   new Promise((answered) => {
+    // An import of `node:http` would also load a WebSocket client, which doubles the cost of each probe.
     const { get } = process.getBuiltinModule(protocol === 'https:' ? 'node:https' : 'node:http');
     get({ ...place, agent: false, signal }, answered).on('error', answered);
   });

@@ -157,6 +157,10 @@ const isServed = (windows: Windows, turn: Turn, port: number): boolean =>
   !isWeb(turn) &&
   turn.answerBytes >= servedBytesMin(windows, turn, port);
 
+/** The hash of both ends and the service's port, which is the same in either direction. */
+const serviceOf = ({ sourceHash, destinationHash }: Segment, port: number): number =>
+  pair(pairOfEquals(sourceHash, destinationHash), port);
+
 /**
  * Remembers a client that has logged in. When its password or key is changed, it tries the old one with every request, and
  * that cannot be told from guesses: most logins are salted or encrypted.
@@ -182,7 +186,8 @@ export const noteWork = (
   }
   if (works) acquaint(windows.ownCalls, ends, workedAt(port), second);
   acquaint(windows.ownCalls, ends, admittedAt(port), second);
-  if (client?.sshRefusals.service === pair(ends, port)) client.sshRefusals.service = 0;
+  if (client?.sshRefusals.service === serviceOf(windows.segment, port))
+    client.sshRefusals.service = 0;
   if (isIn && turn.closed && client?.authPort === port) {
     client.typosDue = Math.min(TYPOS_DUE_MAX, client.typosDue + TYPOS_PER_LOGIN);
   }
@@ -192,9 +197,6 @@ const isRemembered = (windows: Windows, what: number): boolean => {
   const { sourceHash, destinationHash } = windows.segment;
   return isKept(windows, windows.ownCalls, pairOfEquals(sourceHash, destinationHash), what);
 };
-
-const serviceOf = ({ sourceHash, destinationHash }: Segment, port: number): number =>
-  pair(pairOfEquals(sourceHash, destinationHash), port);
 
 /**
  * OpenSSH 9.8 and newer turns a client away after four refused sessions in quick succession (PerSourcePenalties). The last of
