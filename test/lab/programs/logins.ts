@@ -62,11 +62,12 @@ const byClient = (name: string, service: Service, line: string, refused: RegExp)
   return { name, service, client, call, refused };
 };
 
+const DENIED = /Permission denied/;
 /** OpenSSH 9.8 and newer also closes the connections of a client that has failed too often. */
-const DENIED = /Permission denied|Connection (?:closed|reset) by|kex_exchange_identification/;
+const TURNED_AWAY = /Permission denied|Connection (?:closed|reset) by|kex_exchange_identification/;
 
 const LOGINS: readonly Login[] = [
-  { name: 'openssh', service: services.openssh, client: 'ssh', call: ssh, refused: DENIED },
+  { name: 'openssh', service: services.openssh, client: 'ssh', call: ssh, refused: TURNED_AWAY },
   {
     name: 'dropbear',
     service: services.dropbear,
