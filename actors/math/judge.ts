@@ -1,9 +1,7 @@
 /** Compares windows with the baselines of their hosts, and learns from those that look normal. */
 
-import { hex } from '#proto/bytes.ts';
 import { recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import { type HomeNetworks, homeNetworksIn, type WithHome } from '#proto/home-networks.ts';
-import { remembering } from '#proto/known-addresses.ts';
 import { peek } from '#proto/lru.ts';
 import { newScores, scoreAt, setScore, type Threat } from '#proto/threats.ts';
 import {
@@ -18,7 +16,7 @@ import {
 import type { MathConfig } from './config.ts';
 import type { Accusation } from './habits/habits.ts';
 import type { Reason } from './habits/reasons.ts';
-import { baselineOf, type Memory, sharedOf } from './memory.ts';
+import { baselineOf, keysOf, type Memory, sharedOf } from './memory.ts';
 import { type Outcome, outcomesOf, slowOutcomesOf } from './outcomes.ts';
 
 export type Finding = {
@@ -145,15 +143,6 @@ const teaches = (view: DataView, row: number): boolean => {
   return unanswered < UNANSWERED_MIN || share <= UNANSWERED_SHARE_MAX;
 };
 
-/** By side and span, the keys of the hosts. */
-const keys = new Map<string, ReturnType<typeof remembering<string>>>();
-
-const keyAt = (place: string): ReturnType<typeof remembering<string>> => {
-  const known = keys.get(place) ?? remembering((address) => `${place}/${hex(address)}`);
-  keys.set(place, known);
-  return known;
-};
-
 const figure = (value: number): number => Number(value.toPrecision(6));
 export const scoreOf = (multiple: number): number => 1 - 2 ** -Math.max(0, multiple);
 
@@ -260,7 +249,10 @@ const settle = (
 const noteMinute = (memory: Memory, view: DataView, row: number): void => {
   const refused = get.authSessions(view, row);
   if (refused === 0) return;
-  const key = keyAt(`s${SPANS_MAX_MS}`)(view, row * WINDOW.size + WINDOW.offset.address);
+  const key = keysOf('source', SPANS_MAX_MS).ofHost(
+    view,
+    row * WINDOW.size + WINDOW.offset.address,
+  );
   const own = peek(memory.hosts, key);
   if (own !== undefined) own.refusedInMinute = refused;
 };
@@ -308,15 +300,15 @@ const judgeWindow = (
     for (const outcome of slowOutcomesOf(view, row, home)) accuse(judgement, subject, outcome);
     return;
   }
-  const place = `${side[0]}${spanMs}`;
+  const keys = keysOf(side, spanMs);
   const atMs = get.lastMs(view, row);
   const own = baselineOf(
     memory,
-    keyAt(place)(view, row * WINDOW.size + WINDOW.offset.address),
+    keys.ofHost(view, row * WINDOW.size + WINDOW.offset.address),
     config.hostsMax,
     atMs,
   );
-  const shared = sharedOf(memory, place);
+  const shared = sharedOf(memory, keys.shared);
   const values = valuesOf(view, row, scratch.values);
   if (own.firstMs < 0) own.firstMs = get.firstMs(view, row);
   // The first windows of a host are not full yet. A busy one has enough of them for a baseline, which its full ones would exceed.

@@ -1,6 +1,8 @@
 /** The baselines of a bounded number of hosts, and those that all hosts share. */
 
+import { hex } from '#proto/bytes.ts';
 import { admit, type CrowdedLru, newCrowdedLru } from '#proto/crowded-lru.ts';
+import { remembering } from '#proto/known-addresses.ts';
 import { peek } from '#proto/lru.ts';
 import { type Baseline, newBaseline } from './baseline.ts';
 
@@ -16,6 +18,21 @@ export const newMemory = (): Memory => ({
   shared: new Map(),
   displaced: 0,
 });
+
+/** The keys of the baselines for one side and span. They are made once, because a new string has to be hashed again. */
+type Keys = { readonly shared: string; readonly ofHost: (view: DataView, at: number) => string };
+const ofSources = new Map<number, Keys>();
+const ofDestinations = new Map<number, Keys>();
+
+export const keysOf = (side: 'source' | 'destination', spanMs: number): Keys => {
+  const bySpan = side === 'source' ? ofSources : ofDestinations;
+  const known = bySpan.get(spanMs);
+  if (known !== undefined) return known;
+  const shared = `${side[0]}${spanMs}`;
+  const keys = { shared, ofHost: remembering((address) => `${shared}/${hex(address)}`) };
+  bySpan.set(spanMs, keys);
+  return keys;
+};
 
 /** A host counts as active for this long after its last window. */
 const ACTIVE_MS = 60_000;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { hex } from '#proto/bytes.ts';
-import { FLOW } from '#proto/flow-batch.ts';
+import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import { formatIp, parseIp } from '#proto/ip.ts';
-import { digitsAt, nameAt, pairDigitsAt } from '#proto/known-addresses.ts';
+import { digitsAt, nameAt, pairDigitsAt, remembering } from '#proto/known-addresses.ts';
 
 test('an address has its own text, however many others share its place', () => {
   const count = 9_000;
@@ -47,4 +47,18 @@ test('two addresses side by side are the text of the first and then the second, 
 
 test('records of flows have both addresses side by side', () => {
   expect(FLOW.offset.destination).toBe(FLOW.offset.source + 16);
+});
+
+test.each([
+  ['one IPv4 network', 250, (k: number) => `192.168.1.${k}`],
+  ['eight IPv4 networks', 2_000, (k: number) => `10.1.${k >> 8}.${k & 255}`],
+  ['IPv4 gateways', 2_000, (k: number) => `10.${k >> 8}.${k & 255}.1`],
+  ['one IPv6 network', 2_000, (k: number) => `2001:db8::${k.toString(16)}`],
+  ['IPv6 gateways', 2_000, (k: number) => `2001:db8:0:${k.toString(16)}::1`],
+])('the hosts of %s do not evict each other', (_, count, textOf) => {
+  let misses = 0;
+  const at = remembering(() => String(++misses));
+  const hosts = Array.from({ length: count }, (_, k) => recordsOf(parseIp(textOf(k))!));
+  for (const host of [...hosts, ...hosts]) at(host, 0);
+  expect(misses - count).toBeLessThan(count / 10);
 });
