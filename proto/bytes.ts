@@ -9,7 +9,9 @@ export const EMPTY: Uint8Array = new Uint8Array(0);
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+const HEX_DIGITS = encoder.encode('0123456789abcdef');
+/** The digits of this many bytes are the arguments of one call. */
+const HEX_RUN_BYTES = 512;
 const HEX_PATTERN = /^(?:[0-9a-f]{2})*$/i;
 /** V8 keeps arrays up to this size on its heap. A larger one needs a separate allocation, which takes a microsecond. */
 const SMALL_BYTES = 64;
@@ -23,10 +25,21 @@ export const asHash = (bytes: Uint8Array): Hash => {
   return bytes;
 };
 
-/** Lower case, two digits a byte. */
+/**
+ * Lower case, two digits a byte. The text is made in one piece: appending digits would make a tree of strings, which costs several
+ * times as much as the key of a map.
+ */
 export const hex = (bytes: Uint8Array): string => {
   let text = '';
-  for (let i = 0; i < bytes.length; i += 1) text += HEX[bytes[i]!];
+  for (let from = 0; from < bytes.length; from += HEX_RUN_BYTES) {
+    const count = Math.min(HEX_RUN_BYTES, bytes.length - from);
+    const codes = new Array<number>(2 * count);
+    for (let i = 0; i < count; i += 1) {
+      codes[2 * i] = HEX_DIGITS[bytes[from + i]! >> 4]!;
+      codes[2 * i + 1] = HEX_DIGITS[bytes[from + i]! & 15]!;
+    }
+    text += String.fromCharCode(...codes);
+  }
   return text;
 };
 

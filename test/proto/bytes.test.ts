@@ -103,3 +103,8 @@ test('text that is not UTF-8 is undefined, a hash has 32 bytes', () => {
   expect(asHash(new Uint8Array(32))).toHaveLength(32);
   expect(() => asHash(new Uint8Array(31))).toThrow('31');
 });
+
+test.each([511, 512, 513, 1_024, 300_001])('hex agrees with Buffer on %i bytes', (length) => {
+  const bytes = Uint8Array.from({ length }, (_, k) => k % 251);
+  expect(hex(bytes)).toBe(Buffer.from(bytes).toString('hex'));
+});
