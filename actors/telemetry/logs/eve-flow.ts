@@ -28,8 +28,8 @@ export const fieldsOf = (value: unknown): Fields =>
 export const partOf = (fields: Fields, name: string): Fields => fieldsOf(fields[name]);
 
 export const idOf = (event: Fields, side: 'src' | 'dest'): Endpoint => ({
-  address: event[`${side}_ip`],
-  port: event[`${side}_port`],
+  address: side === 'src' ? event.src_ip : event.dest_ip,
+  port: side === 'src' ? event.src_port : event.dest_port,
 });
 
 /** All flags of a direction, in two hexadecimal digits. */
@@ -38,8 +38,8 @@ const flagsIn = (text: unknown): number | undefined =>
 
 const wayOf = (event: Fields, to: 'server' | 'client'): Way => {
   const flow = partOf(event, 'flow');
-  const packets = numberOf(flow[`pkts_to${to}`]);
-  const frames = numberOf(flow[`bytes_to${to}`]);
+  const packets = numberOf(to === 'server' ? flow.pkts_toserver : flow.pkts_toclient);
+  const frames = numberOf(to === 'server' ? flow.bytes_toserver : flow.bytes_toclient);
   // Suricata counts whole frames. If subtracting the Ethernet headers leaves too little, the interface has no such headers.
   const vlans = Array.isArray(event.vlan) ? event.vlan.length : 0;
   const bytes = frames - packets * (ETHERNET_BYTES + VLAN_BYTES * vlans);

@@ -47,7 +47,9 @@ export const logLines = (from: number): LogLines => {
   const close = (last: Uint8Array): LogLine => {
     const bytes = openBytes + last.length;
     const isTooLong = bytes > LOG_LINE_BYTES_MAX;
-    const text = isTooLong ? undefined : textOf(Buffer.concat([...open, last]));
+    const text = isTooLong
+      ? undefined
+      : textOf(openBytes === 0 ? last : Buffer.concat([...open, last]));
     open = [];
     openBytes = 0;
     end += bytes;

@@ -37,29 +37,50 @@ const LETTERS: { readonly [letter: string]: number } = {
 };
 const FLAGS_TOLD = TCP_FLAG.syn | TCP_FLAG.ack | TCP_FLAG.fin | TCP_FLAG.rst;
 
-/** The originator has capital letters. */
-const flagsIn = (history: unknown, isOriginator: boolean): number | undefined => {
-  if (typeof history !== 'string') return undefined;
-  const own = history.match(isOriginator ? /[A-Z]/g : /[a-z]/g) ?? [];
-  return own.reduce((flags, letter) => flags | (LETTERS[letter.toLowerCase()] ?? 0), 0);
-};
-
-const wayOf = (fields: Fields, side: 'orig' | 'resp'): Way => {
-  const payloadBytes = numberOf(fields[`${side}_bytes`]);
+/** The names of one side's fields. They are made once, because V8 has to hash and look up each new string that names a property. */
+const sideOf = (name: 'orig' | 'resp') => {
+  const flagsByLetter = new Uint8Array(128);
+  for (const [letter, flags] of Object.entries(LETTERS)) {
+    // The originator has capital letters.
+    flagsByLetter[(name === 'orig' ? letter.toUpperCase() : letter).charCodeAt(0)] = flags;
+  }
   return {
-    packets: numberOf(fields[`${side}_pkts`]),
-    bytes: numberOf(fields[`${side}_ip_bytes`]),
-    flags: flagsIn(fields.history, side === 'orig'),
-    ...(Number.isNaN(payloadBytes) ? {} : { payloadBytes }),
+    flagsByLetter,
+    address: `id.${name}_h`,
+    port: `id.${name}_p`,
+    packets: `${name}_pkts`,
+    bytes: `${name}_ip_bytes`,
+    payloadBytes: `${name}_bytes`,
   };
 };
+type Side = ReturnType<typeof sideOf>;
+const ORIGINATOR = sideOf('orig');
+const RESPONDER = sideOf('resp');
 
-const idOf = (fields: Fields, side: 'orig' | 'resp'): Endpoint => ({
-  address: fields[`id.${side}_h`],
-  port: fields[`id.${side}_p`],
+const flagsIn = (history: unknown, { flagsByLetter }: Side): number | undefined => {
+  if (typeof history !== 'string') return undefined;
+  let flags = 0;
+  for (let at = 0; at < history.length; at += 1)
+    flags |= flagsByLetter[history.charCodeAt(at)] ?? 0;
+  return flags;
+};
+
+const wayOf = (fields: Fields, side: Side): Way => {
+  const payloadBytes = numberOf(fields[side.payloadBytes]);
+  const packets = numberOf(fields[side.packets]);
+  const bytes = numberOf(fields[side.bytes]);
+  const flags = flagsIn(fields.history, side);
+  return Number.isNaN(payloadBytes)
+    ? { packets, bytes, flags }
+    : { packets, bytes, flags, payloadBytes };
+};
+
+const idOf = (fields: Fields, side: Side): Endpoint => ({
+  address: fields[side.address],
+  port: fields[side.port],
 });
 
-const endOf = (fields: Fields, side: 'orig' | 'resp'): End => ({
+const endOf = (fields: Fields, side: Side): End => ({
   ...idOf(fields, side),
   sent: wayOf(fields, side),
 });
@@ -67,8 +88,8 @@ const endOf = (fields: Fields, side: 'orig' | 'resp'): End => ({
 const connectionOf = (fields: Fields): Told => {
   const firstUs = microsecondsOf(fields.ts);
   return flowOf({
-    client: endOf(fields, 'orig'),
-    server: endOf(fields, 'resp'),
+    client: endOf(fields, ORIGINATOR),
+    server: endOf(fields, RESPONDER),
     protocol: fields.ip_proto ?? fields.proto,
     // For ICMP, the port fields hold the type and the code.
     icmp: numberOf(fields['id.orig_p']) * 256 + numberOf(fields['id.resp_p']),
@@ -86,7 +107,7 @@ const nameOf = (fields: Fields): Told => {
   if (fields.rcode === undefined && fields.rcode_name === undefined) return 'other';
   const firstUs = microsecondsOf(fields.ts);
   return questionOf({
-    ends: [idOf(fields, 'orig'), idOf(fields, 'resp')],
+    ends: [idOf(fields, ORIGINATOR), idOf(fields, RESPONDER)],
     protocol: fields.proto,
     ...{ time: fields.ts, firstUs },
     lastUs: firstUs + Math.round((numberOf(fields.rtt) || 0) * 1e6),
@@ -113,7 +134,7 @@ const handshakeOf = (fields: Fields): Told => {
   const { ssl_history: history, resumed } = fields;
   if (typeof history === 'string' && !history.includes('C')) return 'other';
   return tlsHandshakeOf({
-    ...{ client: idOf(fields, 'orig'), server: idOf(fields, 'resp') },
+    ...{ client: idOf(fields, ORIGINATOR), server: idOf(fields, RESPONDER) },
     ...{ time: fields.ts, atUs: microsecondsOf(fields.ts) },
     ...{ name: fields.server_name, isResumed: resumed === true || resumed === 'T' },
     // Before version 4.1 the list had another name.
@@ -135,7 +156,7 @@ const credentialsOf = ({ username, password = '' }: Fields): string | undefined 
 
 const requestOf = (fields: Fields): Told => {
   const { proxied, resp_mime_types: types } = fields;
-  const [client, server] = [idOf(fields, 'orig'), idOf(fields, 'resp')];
+  const [client, server] = [idOf(fields, ORIGINATOR), idOf(fields, RESPONDER)];
   return webRequestOf(
     { client, server, protocol: TCP, time: fields.ts, atUs: microsecondsOf(fields.ts) },
     {
