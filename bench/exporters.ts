@@ -20,6 +20,9 @@ import { provenance } from './kit/provenance.ts';
 const { config } = await asNodesRun<typeof import('#actors/telemetry/config.ts')>(
   'actors/telemetry/config.ts',
 );
+const { batchRecycler } = await asNodesRun<typeof import('#actors/telemetry/batch-memory.ts')>(
+  'actors/telemetry/batch-memory.ts',
+);
 const { collectorOf, exporterReading } = await asNodesRun<
   typeof import('#actors/telemetry/exporters/listening.ts')
 >('actors/telemetry/exporters/listening.ts');
@@ -64,7 +67,12 @@ const measure = async (name: string, version: string, rate: number, seconds: num
   // The timeout starts at the exporter's exit, because a busy machine delays the exporter without losing flows.
   exporter.once('exit', () => setTimeout(close, source.waitS * 1000 + PATIENCE_MS).unref());
   let told = 0;
-  while (told < rate * seconds && !isOver) told += (await reading.next()).batch.count;
+  const recycleEarlier = batchRecycler();
+  while (told < rate * seconds && !isOver) {
+    const { batch } = await reading.next();
+    recycleEarlier(batch);
+    told += batch.count;
+  }
   const { user, system } = process.threadCpuUsage(before);
   close();
   const core = ((user + system) / 1e6 / told) * rate;

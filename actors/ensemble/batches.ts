@@ -2,7 +2,8 @@
  * Batches that wait for their engines, with the verdicts received so far. Both are copied, because views of shared memory are valid
  * only during a step.
  */
-import { floatsOf, flowLastMs, WINDOW } from '#proto/flow-batch.ts';
+import { bufferPool } from '#proto/buffer-pool.ts';
+import { floatsOf, flowLastMs, recordsOf, WINDOW } from '#proto/flow-batch.ts';
 import { type HomeNetworks, homeNetworksIn } from '#proto/home-networks.ts';
 import { THREAT_COUNT, type Threat } from '#proto/threats.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
@@ -40,18 +41,16 @@ export type Pending = {
   expired: boolean;
 };
 
-const copied = (bytes: Uint8Array): DataView => {
-  const own = bytes.slice();
-  return new DataView(own.buffer, own.byteOffset, own.byteLength);
-};
+/** Enough for all batches that are in flight by default. Spare memory is no part of the state, which crash reports copy. */
+const { copy, release } = bufferPool(16 << 20);
 
 export const pendingOf = (message: BatchMessage): Pending => ({
   seq: message.seq,
   flows: message.flows,
   windows: message.windows,
-  vectors: floatsOf(message.vectors.slice()),
-  columns: copied(message.columns),
-  aggregates: copied(message.aggregates),
+  vectors: floatsOf(copy(message.vectors)),
+  columns: recordsOf(copy(message.columns)),
+  aggregates: recordsOf(copy(message.aggregates)),
   home: homeNetworksIn(message),
   end: message.end,
   isRecorded: message.isRecorded === true,
@@ -60,6 +59,16 @@ export const pendingOf = (message: BatchMessage): Pending => ({
   overdue: new Set(),
   expired: false,
 });
+
+/** Gives the memory of a decided batch to later ones. Nothing may refer to its records or scores afterwards. */
+export const recycle = ({ vectors, columns, aggregates, verdicts }: Pending): void => {
+  for (const view of [vectors, columns, aggregates]) release(view);
+  for (const verdict of verdicts.values()) {
+    if (verdict === undefined) continue;
+    release(verdict.scores);
+    release(verdict.confidences);
+  }
+};
 
 /** Early verdicts are kept for at least this many batches. A recording ignores `pendingMax`, and would wait minutes for a lost one. */
 const EARLY_BATCHES_MIN = 128;
@@ -117,7 +126,7 @@ export const clockMsOf = (
 };
 
 /** Returns undefined if the engine abstained or its matrices have the wrong size. */
-export const verdictOf = (
+const verdictOf = (
   message: VerdictMessage,
   { flows, windows, vectors }: Pending,
 ): Verdict | undefined => {
@@ -127,12 +136,18 @@ export const verdictOf = (
     return undefined;
   }
   const { measure, reasons } = message;
-  const scores = floatsOf(message.scores.slice());
+  const scores = floatsOf(copy(message.scores));
   return {
     scores,
-    confidences: floatsOf(message.confidences.slice()),
+    confidences: floatsOf(copy(message.confidences)),
     findings: findingsIn(reasons, measure && { measure, vectors, scores }),
   };
+};
+
+/** Only the first verdict of each engine counts. */
+export const hear = (batch: Pending, message: VerdictMessage): void => {
+  if (batch.verdicts.has(message.engine)) return;
+  batch.verdicts.set(message.engine, verdictOf(message, batch));
 };
 
 /** The one end that a finding concerns. Engines are asked in a fixed order, because that of their verdicts depends on the load. */

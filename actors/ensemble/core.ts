@@ -18,13 +18,14 @@ import type { Address, Answered, Core, Effects, Listing, MessagesTo } from '#run
 import {
   type BatchMessage,
   citationOf,
+  hear,
   isLive,
   keepEarly,
   newestMsOf,
   type Pending,
   pendingOf,
+  recycle,
   type VerdictMessage,
-  verdictOf,
 } from './batches.ts';
 import type { EnsembleConfig } from './config.ts';
 import { abstentions, type Deciding, decide, growthDue } from './decide.ts';
@@ -209,15 +210,11 @@ const decideReady = (state: State, fx: Fx): void => {
     state.isAmid = batch.isRecorded && !batch.isFileEnd;
     state.isLive = isLive(batch, state.deciding.config.capture.source);
     if (batch.end) state.ended = true;
+    recycle(batch);
   }
   fx.gauge('batches_pending', state.pending.length);
   send(state, fx);
   settle(state, fx);
-};
-
-const hear = (batch: Pending, engine: Engine, message: VerdictMessage): void => {
-  if (batch.verdicts.has(engine)) return;
-  batch.verdicts.set(engine, verdictOf(message, batch));
 };
 
 const onBatch = (state: State, message: BatchMessage, fx: Fx): void => {
@@ -227,7 +224,7 @@ const onBatch = (state: State, message: BatchMessage, fx: Fx): void => {
   state.pending.push(batch);
   const isOurs = (verdict: VerdictMessage): boolean =>
     verdict.epoch === message.epoch && verdict.seq === message.seq;
-  for (const verdict of state.early.filter(isOurs)) hear(batch, verdict.engine, verdict);
+  for (const verdict of state.early.filter(isOurs)) hear(batch, verdict);
   state.early = state.early.filter((verdict) => !isOurs(verdict));
   const { deadlineMs, pendingMax } = state.config;
   const { seq, isRecorded } = batch;
@@ -249,7 +246,7 @@ const onVerdict = (state: State, message: VerdictMessage, fx: Fx): void => {
   state.misses[engine] = 0;
   const batch = epoch === state.epoch ? state.pending.find((one) => one.seq === seq) : undefined;
   if (batch !== undefined) {
-    hear(batch, engine, message);
+    hear(batch, message);
     return decideReady(state, fx);
   }
   if (epoch === state.epoch && seq <= state.decidedSeq) {

@@ -30,6 +30,7 @@ import { unreachable } from '#proto/result.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { FeaturesConfig } from './config.ts';
 import { createMeter, type FlowBatch, type Meter } from './meter/meter.ts';
+import { type OutputMemory, outputMemory } from './output-memory.ts';
 import type { features } from './protocol.ts';
 import { trafficIn } from './windows/history.ts';
 import { describeInitiators } from './windows/initiators.ts';
@@ -63,6 +64,7 @@ type Fx = Effects<Self, Commands>;
 export type State = {
   readonly meter: Meter;
   readonly windows: Windows;
+  readonly output: OutputMemory;
   /** Whether any batch has reached the meter and the windows. */
   isUsed: boolean;
   epoch: number;
@@ -116,7 +118,7 @@ type Ending = { readonly flush: boolean; readonly end: boolean };
 const GOES_ON: Ending = { flush: false, end: false };
 
 const send = (state: State, flows: FlowBatch, { flush, end }: Ending, fx: Fx): void => {
-  const aggregates = takeWindows(state.windows, WINDOWS_MAX);
+  const aggregates = takeWindows(state.windows, WINDOWS_MAX, state.output.copy);
   const good = onlyVectors(flows);
   const windows = aggregates.length / WINDOW.size;
   state.seq += 1;
@@ -314,6 +316,7 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
   if (batch.kind === 'packets') onPackets(state, batch, fx);
   else onRows(state, batch, fx);
   passed(state, batch, fx);
+  state.output.recycle();
 };
 
 const onSaved = ({ isEnding }: State, fx: Fx): void =>
@@ -327,8 +330,10 @@ const save = (state: State, fx: Fx): void => {
 
 const init = (config: FeaturesConfig): State => {
   const home = homeNetworksOf(config.homeNetworks);
+  const output = outputMemory();
   return {
-    meter: createMeter(config, home),
+    output,
+    meter: createMeter(config, home, output.copy),
     windows: createWindows({ ...WINDOW_DEFAULTS, ...config.windows }, home),
     isUsed: false,
     epoch: 0,

@@ -20,6 +20,7 @@ import type { Readable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { STANDARD_INPUT } from '#proto/anomaly-payload.ts';
 import { err, ok, type Result } from '#proto/result.ts';
+import { CHUNK_BYTES, type ChunkSource, fileChunks } from './file-chunks.ts';
 import {
   PACKING_BYTES,
   packingOf,
@@ -36,7 +37,6 @@ export type SourceFile = {
   readonly isPipe: boolean;
 };
 
-const CHUNK_BYTES = 1 << 18;
 const STDIN = '-';
 /** Opening standard input by this path gives a separate descriptor, which is safe to close. */
 const STDIN_PATH = '/proc/self/fd/0';
@@ -185,14 +185,17 @@ const openPipe = (file: string): number => {
   }
 };
 
-const streamOf = (file: SourceFile): Readable =>
-  file.isPipe
+const streamChunks = (file: SourceFile, failed: (error: unknown) => void): ChunkSource => {
+  const stream: Readable = file.isPipe
     ? new Socket({ fd: openPipe(file.path), readable: true, writable: false })
     : createReadStream(file.path, { highWaterMark: CHUNK_BYTES });
+  // Opening may fail before anybody asks for chunks, and an error without a listener ends the thread.
+  stream.on('error', failed);
+  return { chunks: () => stream[Symbol.asyncIterator](), close: () => void stream.destroy() };
+};
 
 /** Returns enough leading bytes to detect the compression, and a generator of the whole stream including those bytes. */
-const headAndAll = async (stream: Readable) => {
-  const chunks = stream[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
+const headAndAll = async (chunks: AsyncIterator<Uint8Array>) => {
   let head = Buffer.alloc(0);
   while (head.length < PACKING_BYTES) {
     const { done, value } = await chunks.next();
@@ -209,19 +212,22 @@ const headAndAll = async (stream: Readable) => {
 /** The codes of the operating system. Those of Node and of the decompressors contain an underscore. */
 const SYSTEM_CODE = /^E[A-Z]+$/;
 
-export const openBytes = (file: SourceFile): OpenFile => {
-  const stream = streamOf(file);
+/** With `isTransient`, the caller needs each chunk only until it requests the next. */
+export const openBytes = (file: SourceFile, { isTransient = false } = {}): OpenFile => {
   let fault: string | undefined;
   let failure: unknown;
-  // Opening may fail before anybody asks for chunks, and an error without a listener ends the thread.
-  stream.on('error', (error) => {
+  const failed = (error: unknown): void => {
     fault ??= `reading failed (${codeOf(error)})`;
-  });
+  };
+  const source =
+    isTransient && !file.isPipe ? fileChunks(file.path, failed) : streamChunks(file, failed);
   const chunks = async function* (): AsyncGenerator<Uint8Array, void, void> {
     let packing: ReturnType<typeof packingOf>;
     try {
-      const { head, all } = await headAndAll(stream);
+      const { head, all } = await headAndAll(source.chunks());
       packing = packingOf(head);
+      // A decompressor reads ahead.
+      if (packing === undefined) source.reuse?.();
       yield* unpack(all(), packing);
     } catch (error) {
       const code = codeOf(error);
@@ -230,5 +236,5 @@ export const openBytes = (file: SourceFile): OpenFile => {
       fault = damage ?? `reading failed (${code})`;
     }
   };
-  return { chunks, fault: () => fault, error: () => failure, close: () => void stream.destroy() };
+  return { chunks, fault: () => fault, error: () => failure, close: source.close };
 };

@@ -3,6 +3,7 @@ import { placeOf } from '#native/postgres.ts';
 import { openStore } from '#native/store.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import { type Account, uselessness } from './account.ts';
+import { batchRecycler } from './batch-memory.ts';
 import type { SourceConfig, TelemetryConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
 import type { SourceFile } from './files.ts';
@@ -97,12 +98,14 @@ const resumed = (
   return nextPosition(last, now, files, RUN);
 };
 
-const deliveringTo =
-  (port: IoPort<Self>) =>
-  (message: Self): void => {
+const deliveringTo = (port: IoPort<Self>) => {
+  const recycleEarlier = batchRecycler();
+  return (message: Self): void => {
+    if (message.kind === 'read') recycleEarlier(message.batch);
     if (!port.deliver(message))
       throw new Error('the mailbox of telemetry is full of its own batches');
   };
+};
 
 /** The store that stays open comes last, because nobody closes an adapter whose start has failed. */
 const openSource = async (config: TelemetryConfig, port: IoPort<Self>) => {

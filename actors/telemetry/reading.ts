@@ -18,7 +18,8 @@ const REOPEN_MS = 100;
 /** Waits until a shortage is over. A file that ended with it would count as read, and so would all that follow. */
 const openPatiently = (file: SourceFile, report: Reporter): OpenFile => {
   const closed = new AbortController();
-  let opened = openBytes(file);
+  const open = (): OpenFile => openBytes(file, { isTransient: true });
+  let opened = open();
   return {
     chunks: async function* () {
       for (let attempt = 0; ; attempt++) {
@@ -32,7 +33,7 @@ const openPatiently = (file: SourceFile, report: Reporter): OpenFile => {
         opened.close();
         await pause(REOPEN_MS, closed.signal);
         if (closed.signal.aborted) return;
-        opened = openBytes(file);
+        opened = open();
       }
     },
     fault: () => opened.fault(),

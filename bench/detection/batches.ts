@@ -64,7 +64,8 @@ export const batchesOf = (file: string): Batches => {
       0,
     );
     for (const { effect, to, message } of fx.take()) {
-      if (effect === 'tell' && to === 'ensemble') batches.push(message as Batch);
+      // The next step reuses the memory of this one's messages.
+      if (effect === 'tell' && to === 'ensemble') batches.push(structuredClone(message) as Batch);
     }
   });
   return { batches, labels };

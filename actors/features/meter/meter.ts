@@ -6,13 +6,16 @@
  * table emits its least recently used flow.
  */
 
+import { type Copier, freshCopy } from '#proto/buffer-pool.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import {
   BATCH_MAX,
+  bytesOf,
   type CloseReason,
   FEATURE_COUNT,
   FLOW,
+  floatsOf,
   PACKET,
   QUESTION,
   TCP_FLAG,
@@ -82,6 +85,7 @@ const { offset: P, size: PACKET_BYTES } = PACKET;
 
 /** Finished flows are written into reused buffers. Each batch is a copy of the filled part. */
 type Out = {
+  readonly copy: Copier;
   full: FlowBatch[];
   readonly vectors: Float32Array;
   readonly columns: Uint8Array;
@@ -105,10 +109,10 @@ type State = {
   backUs: number;
 };
 
-const newOut = (): Out => {
+const newOut = (copy: Copier): Out => {
   const columns = new Uint8Array(BATCH_MAX * FLOW.size);
   const vectors = new Float32Array(BATCH_MAX * FEATURE_COUNT);
-  return { full: [], vectors, columns, view: new DataView(columns.buffer), count: 0 };
+  return { copy, full: [], vectors, columns, view: new DataView(columns.buffer), count: 0 };
 };
 
 const clearOut = (out: Out): void => {
@@ -119,8 +123,8 @@ const clearOut = (out: Out): void => {
 const cut = (out: Out): void => {
   out.full.push({
     count: out.count,
-    vectors: out.vectors.slice(0, out.count * FEATURE_COUNT),
-    columns: out.columns.slice(0, out.count * FLOW.size),
+    vectors: floatsOf(out.copy(bytesOf(out.vectors.subarray(0, out.count * FEATURE_COUNT)))),
+    columns: out.copy(out.columns.subarray(0, out.count * FLOW.size)),
   });
   clearOut(out);
 };
@@ -332,8 +336,8 @@ const meterPacket = (state: State, view: DataView, row: number): boolean => {
   return isNew;
 };
 
-export const createMeter = (config: MeterConfig, home?: HomeNetworks): Meter => {
-  const out = newOut();
+export const createMeter = (config: MeterConfig, home?: HomeNetworks, copy = freshCopy): Meter => {
+  const out = newOut(copy);
   const limits: Limits = {
     timeoutUs: config.flowTimeoutMs * 1000,
     activityUs: config.activityTimeoutMs * 1000,

@@ -3,6 +3,7 @@
  * batches or the wall clock. A host's records are written at the end of each second in which it was active, and within a second
  * after 32, 64, 128 ... packets, so that a flood is seen while it grows.
  */
+import { freshCopy } from '#proto/buffer-pool.ts';
 import { WINDOW, WINDOWS_MAX, type WindowSide } from '#proto/flow-batch.ts';
 import type { HomeNetworks } from '#proto/home-networks.ts';
 import { type Acquaintances, newAcquaintances } from './acquaintances.ts';
@@ -389,9 +390,9 @@ export const burst = (windows: Windows, host: Host): void => {
 export const pendingWindows = (windows: Windows): number => windows.pendingCount;
 
 /** Takes up to `countMax` of the oldest records, as the `aggregates` of a batch: a copy, 8-byte aligned. */
-export const takeWindows = (windows: Windows, countMax: number): Uint8Array<ArrayBuffer> => {
+export const takeWindows = (windows: Windows, countMax: number, copy = freshCopy): Uint8Array => {
   const count = Math.min(countMax, windows.pendingCount);
-  const taken = windows.pending.slice(0, count * WINDOW.size);
+  const taken = copy(windows.pending.subarray(0, count * WINDOW.size));
   const end = windows.pendingCount * WINDOW.size;
   windows.pending.copyWithin(0, taken.length, end).fill(0, end - taken.length, end);
   windows.pendingCount -= count;

@@ -1,5 +1,6 @@
 /** Turns the chunks of one capture file into batches of PACKET records, and counts every frame. */
 import { PACKET } from '#proto/flow-batch.ts';
+import { batchCopy } from '../batch-memory.ts';
 import { correctStrays, newTimeline, PACKET_TIMES, YEAR_US } from '../stray-times.ts';
 import { lastHeaders, newTunnels, readDatagram, type Tunnels } from './datagram.ts';
 import { isDuplicate, newRecent, type Recent } from './duplicates.ts';
@@ -121,18 +122,17 @@ export const captureReader = (
   const counts = noCounts();
   const timeline = newTimeline(PACKET_TIMES);
   let state: ReaderState = 'reading';
-  let bytes = new Uint8Array(PACKET.size * batchMax);
-  let view = new DataView(bytes.buffer);
+  const bytes = new Uint8Array(PACKET.size * batchMax);
+  const view = new DataView(bytes.buffer);
   let count = 0;
 
   const cut = (mayWait: boolean): Batch => {
     const judged = correctStrays(timeline, view, count, mayWait);
     counts.strayTimes = timeline.strays;
-    const batch = { count: judged, bytes: bytes.subarray(0, judged * PACKET.size) };
-    const rest = bytes.subarray(judged * PACKET.size, count * PACKET.size);
-    bytes = new Uint8Array(PACKET.size * batchMax);
-    bytes.set(rest);
-    view = new DataView(bytes.buffer);
+    const batch = { count: judged, bytes: batchCopy(bytes.subarray(0, judged * PACKET.size)) };
+    bytes.copyWithin(0, judged * PACKET.size, count * PACKET.size);
+    // A frame that was left out may have written into the record after the last.
+    bytes.fill(0, (count - judged) * PACKET.size, (count + 1) * PACKET.size);
     count -= judged;
     return batch;
   };

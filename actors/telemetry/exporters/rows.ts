@@ -14,7 +14,7 @@ import {
   TCP_FLAG,
 } from '#proto/flow-batch.ts';
 import { isV4, TCP, UDP } from '#proto/ip.ts';
-import { handshakeOf, type RowBatch } from '../flows/rows.ts';
+import { copyRows, handshakeOf, type RowBatch } from '../flows/rows.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES, UDP_HEADER_BYTES } from './headers.ts';
 import {
   asks,
@@ -211,7 +211,7 @@ export type RecordWriter = {
   take(): RowBatch;
 };
 
-/** Rows are written into a reused buffer, and each batch is returned as a copy of the exact size. */
+/** Rows are written into a reused buffer, and each batch is returned as a copy. */
 export const recordWriter = (countMax: number): RecordWriter => {
   const vectors = new Float32Array(countMax * FEATURE_COUNT).fill(Number.NaN);
   const columns = new Uint8Array(countMax * FLOW.size);
@@ -226,11 +226,7 @@ export const recordWriter = (countMax: number): RecordWriter => {
       count += 1;
     },
     take: () => {
-      const batch = {
-        count,
-        vectors: vectors.slice(0, count * FEATURE_COUNT),
-        columns: columns.slice(0, count * FLOW.size),
-      };
+      const batch = copyRows({ count, vectors, columns });
       vectors.fill(Number.NaN, 0, count * FEATURE_COUNT);
       columns.fill(0, 0, count * FLOW.size);
       count = 0;

@@ -84,7 +84,7 @@ export async function* tableSteps(
   const sorter = file.isPipe ? undefined : sorterOf();
   let head: Uint8Array | undefined;
   for await (const chunk of opened.chunks()) {
-    head ??= chunk.slice(0, FOREIGN_BYTES);
+    head ??= Buffer.from(chunk.subarray(0, FOREIGN_BYTES));
     const batches = chunk === DUE ? reader.begun() : reader.push(chunk);
     for (const rows of sorter?.pass(batches, false) ?? batches) {
       see(rows);

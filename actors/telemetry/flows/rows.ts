@@ -1,6 +1,7 @@
 /** Converts rows of text cells from any source to vectors and FLOW records. Labels are kept apart, never in a vector. */
 import { CONTEXT } from '#proto/context.ts';
 import {
+  bytesOf,
   CLOSE_REASONS,
   F,
   FEATURE_COUNT,
@@ -11,6 +12,7 @@ import {
   type Handshake,
 } from '#proto/flow-batch.ts';
 import { TCP, UDP } from '#proto/ip.ts';
+import { batchCopy } from '../batch-memory.ts';
 import { YEAR_US } from '../stray-times.ts';
 import { addressWriter, hasAll } from './cells.ts';
 import type { Columns } from './columns.ts';
@@ -88,11 +90,15 @@ const newWriter = (batchMax: number): Writer => {
   return { vectors, columns, view: new DataView(columns.buffer), count: 0 };
 };
 
-const batchOf = ({ vectors, columns, count }: Writer): RowBatch => ({
-  count,
-  vectors: vectors.subarray(0, count * FEATURE_COUNT),
-  columns: columns.subarray(0, count * FLOW.size),
-});
+/** A copy of the first `count` rows. */
+export const copyRows = ({ vectors, columns, count }: RowBatch): RowBatch => {
+  const { buffer } = batchCopy(bytesOf(vectors.subarray(0, count * FEATURE_COUNT)));
+  return {
+    count,
+    vectors: new Float32Array(buffer, 0, count * FEATURE_COUNT),
+    columns: batchCopy(columns.subarray(0, count * FLOW.size)),
+  };
+};
 
 /** A value as it stands in the table, short enough for the log. */
 const shown = (text: string): string =>
@@ -264,7 +270,7 @@ export type RowWriter = {
 };
 
 export const rowWriter = (fileIndex: number, batchMax: number, labels: LabelTable): RowWriter => {
-  let writer = newWriter(batchMax);
+  const writer = newWriter(batchMax);
   const made = newRow();
   const put = (
     cells: readonly string[],
@@ -289,8 +295,8 @@ export const rowWriter = (fileIndex: number, batchMax: number, labels: LabelTabl
     isFull: () => writer.count >= batchMax,
     isEmpty: () => writer.count === 0,
     take: () => {
-      const batch = batchOf(writer);
-      writer = newWriter(batchMax);
+      const batch = copyRows(writer);
+      writer.count = 0;
       return batch;
     },
   };

@@ -8,7 +8,7 @@ import { bytesOf } from '#proto/flow-batch.ts';
 import { newLru } from '#proto/lru.ts';
 import { type Account, leftOutIn, mostOf, OTHER_ROWS_MIN, onceAnHour } from '../account.ts';
 import type { LogConfig, TelemetryConfig } from '../config.ts';
-import { rowsOf } from '../exporters/rows.ts';
+import { type RecordWriter, recordWriter } from '../exporters/rows.ts';
 import type { TableMark } from '../position.ts';
 import { steadyClock } from '../steady-clock.ts';
 import type { Reading, Reporter, Step } from '../step.ts';
@@ -27,6 +27,7 @@ type Work = {
   readonly log: Log;
   readonly besides: readonly Beside[];
   readonly batchMax: number;
+  readonly rows: RecordWriter;
   /** Unix ms. */
   readonly now: () => number;
   /** Measures how long the log has been quiet, in ms. */
@@ -46,9 +47,8 @@ type Work = {
 };
 
 const stepOf = (work: Work, flows: readonly LoggedFlow[]): Step => {
-  const records = flows.map(({ record }) => record);
-  const { count, vectors, columns } = rowsOf(records, work.told + 1);
-  work.told += count;
+  for (const { record } of flows) work.rows.put(record, ++work.told);
+  const { count, vectors, columns } = work.rows.take();
   if (count > 0) work.out.push(flows);
   addTlsHandshakes(work.entries.handshakes, columns, count, work.entries.report);
   const batch = { shape: 'rows', count, vectors: bytesOf(vectors), columns } as const;
@@ -236,6 +236,7 @@ export const logReading = (
   };
   const steady = steadyClock(now);
   const work: Work = {
+    rows: recordWriter(batchMax),
     ...{ entries, batchMax, now, steady, out: [], told: 0, judgedUs: 0, newsMs: steady() },
     ...{ isOver: false, isLackTold: false },
     log: logOf(how, source.path, positions),

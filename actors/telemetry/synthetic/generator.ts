@@ -104,15 +104,14 @@ export const generator = (config: SyntheticConfig, startUs: number): Generator =
   return {
     take: (untilUs, countMax) => {
       planUntil(untilUs);
-      const bytes = new Uint8Array(countMax * SIZE);
-      const view = new DataView(bytes.buffer);
-      let count = 0;
-      while (count < countMax && heap.length > 0 && heap[0]!.timeUs <= untilUs) {
-        number += 1;
-        write(view, count, pop(heap), number);
-        count += 1;
+      const due: Planned[] = [];
+      while (due.length < countMax && heap.length > 0 && heap[0]!.timeUs <= untilUs) {
+        due.push(pop(heap));
       }
-      return { count, bytes: bytes.subarray(0, count * SIZE) };
+      const bytes = new Uint8Array(due.length * SIZE);
+      const view = new DataView(bytes.buffer);
+      for (const [row, packet] of due.entries()) write(view, row, packet, ++number);
+      return { count: due.length, bytes };
     },
   };
 };

@@ -70,8 +70,12 @@ const messagesOf = (batches: readonly Batch[], epoch = 1): Self[] =>
 
 const run = (messages: readonly Self[], state: State = core.init(config.parse({}))) => {
   const fx = recorder<Self>(true);
-  for (const message of messages) core.step(state, message, fx, 0);
-  return { effects: fx.take(), state };
+  const effects = messages.flatMap((message) => {
+    core.step(state, message, fx, 0);
+    // The runtime copies messages too, which lets the core reuse their memory.
+    return structuredClone(fx.take());
+  });
+  return { effects, state };
 };
 
 const digest = (out: readonly Out[]): string[] =>

@@ -51,7 +51,8 @@ const open = async (source: object, settings: object = {}, now = Date.now): Prom
   const counters: Record<string, number> = {};
   const dataDir = path.join(folder, 'state');
   const port = {
-    deliver: (message: Self) => messages.push(message) > 0,
+    // The adapter reuses the memory of its batches, which the core has passed on by then.
+    deliver: (message: Self) => messages.push(structuredClone(message)) > 0,
     path: 'detection.telemetry',
     dataDir,
     now,

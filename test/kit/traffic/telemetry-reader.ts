@@ -28,7 +28,8 @@ export const telemetryReader = async (
   const log: string[] = [];
   const counters: { [name: string]: number } = {};
   const port: Partial<IoPort<Self>> = {
-    deliver: (message) => messages.push(message) > 0,
+    // The adapter reuses the memory of its batches, which the core has passed on by then.
+    deliver: (message) => messages.push(structuredClone(message)) > 0,
     path: 'detection.telemetry',
     dataDir,
     now,
