@@ -8,73 +8,18 @@
  * one meter, statistics on and protocol dissection off, and computes no windows. The median round is reported.
  */
 import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { BATCH_MAX } from '#proto/flow-batch.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import type { Pass } from './fixtures/packet-pass.ts';
 import { argumentsOf } from './kit/arguments.ts';
-import { asNodesRun } from './kit/as-nodes-run.ts';
+import { threadAsNodesRun } from './kit/as-nodes-run.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
 
-const { config } = await asNodesRun<typeof import('#actors/features/config.ts')>(
-  'actors/features/config.ts',
-);
-const { core } =
-  await asNodesRun<typeof import('#actors/features/core.ts')>('actors/features/core.ts');
-const { captureReader } = await asNodesRun<typeof import('#actors/telemetry/capture/reader.ts')>(
-  'actors/telemetry/capture/reader.ts',
-);
-
-const CHUNK_BYTES = 1 << 18;
 const WRITER = path.join(import.meta.dirname, 'fixtures', 'web-capture.ts');
-
-type Pass = {
-  readonly packets: number;
-  readonly flows: number;
-  readonly seconds: number;
-  readonly processorSeconds: number;
-};
-
-const nothing = (): void => undefined;
-
-/** Runs the file through the parser, flow meter and windows, with the bundled code that telemetry and features use in a node. */
-const ours = (capture: string): Pass => {
-  let flows = 0;
-  const fx = {
-    tell: ({ name }: { readonly name: string }, message: { readonly flows?: number }) => {
-      if (name === 'ensemble') flows += message.flows ?? 0;
-    },
-    emit: nothing,
-    gauge: nothing,
-  } as unknown as Parameters<typeof core.step>[2];
-  const state = core.init(config.parse({}));
-  const reader = captureReader(0, BATCH_MAX);
-  let seq = 0;
-  const put = (count: number, packets: Uint8Array, end: boolean): void => {
-    seq += 1;
-    const head = { epoch: 1, seq, count, capture: 'pcap', flush: end, end };
-    core.step(state, { kind: 'packets', ...head, packets }, fx, 0);
-  };
-  const before = process.cpuUsage();
-  const fromMs = performance.now();
-  const bytes = readFileSync(capture);
-  for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
-    for (const batch of reader.push(bytes.subarray(at, at + CHUNK_BYTES))) {
-      put(batch.count, batch.bytes, false);
-    }
-  }
-  const { batch } = reader.end();
-  put(batch?.count ?? 0, batch?.bytes ?? new Uint8Array(0), true);
-  const { user, system } = process.cpuUsage(before);
-  const seconds = (performance.now() - fromMs) / 1000;
-  return {
-    packets: reader.counts.packets,
-    flows,
-    seconds,
-    processorSeconds: (user + system) / 1e6,
-  };
-};
+const OURS = path.join(import.meta.dirname, 'fixtures', 'packet-pass.ts');
 
 const PROGRAM = `
 import json, resource, sys, time
@@ -107,10 +52,11 @@ const nfstreamOf = (folder: string): ((capture: string) => Pass) | undefined => 
 const median = (passes: readonly Pass[]): Pass =>
   passes.toSorted((a, b) => a.processorSeconds - b.processorSeconds)[passes.length >> 1]!;
 
-const main = (): void => {
+const main = async (): Promise<void> => {
   const options = { o: { type: 'string', short: 'o' } } as const;
   const { values, positionals } = argumentsOf({ options, allowPositionals: true });
   const [flows = 100_000, rounds = 3] = positionals.map(Number);
+  const ours = threadAsNodesRun(OURS);
   const made = temporaryFolder('cybermesh-packets-');
   try {
     const capture = path.join(made.path, 'flows.pcap');
@@ -118,7 +64,8 @@ const main = (): void => {
     const nfstream = nfstreamOf(made.path);
     const passes: { ours: Pass[]; nfstream: Pass[] } = { ours: [], nfstream: [] };
     for (let round = 0; round < rounds; round += 1) {
-      passes.ours.push(ours(capture));
+      ours.postMessage(capture);
+      passes.ours.push((await once(ours, 'message'))[0]);
       if (nfstream !== undefined) passes.nfstream.push(nfstream(capture));
     }
     const results = Object.entries(passes)
@@ -139,7 +86,8 @@ const main = (): void => {
     }
   } finally {
     made.remove();
+    await ours.terminate();
   }
 };
 
-main();
+await main();

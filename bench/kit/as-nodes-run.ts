@@ -5,6 +5,8 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { Worker } from 'node:worker_threads';
+import { transformSync } from 'rolldown/utils';
 import { bundleFolder } from '#runtime/bundle/folder.js';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -16,19 +18,36 @@ type Contents = { readonly [source: string]: readonly [file: string, exported: r
 type Modules = ReadonlyMap<string, unknown>;
 const MODULES = Symbol.for('cybermesh.modules');
 
-const made = (): { readonly folder: string; readonly contents: Contents } => {
+/** By source, the URL of the bundle file that contains it. */
+export type Locations = { readonly [source: string]: string };
+
+const made = (): Locations => {
   execFileSync(process.execPath, [MAKE]);
   const folder = bundleFolder(ROOT);
-  return { folder, contents: JSON.parse(readFileSync(`${folder}contents.json`, 'utf8')) };
+  const contents: Contents = JSON.parse(readFileSync(`${folder}contents.json`, 'utf8'));
+  return Object.fromEntries(
+    Object.entries(contents).map(([source, [file]]) => [source, pathToFileURL(folder + file).href]),
+  );
 };
-let bundle: ReturnType<typeof made> | undefined;
+let locations: Locations | undefined;
 
 /** `asNodesRun<typeof import('#actors/features/core.ts')>('actors/features/core.ts')` */
 export const asNodesRun = async <T>(source: string): Promise<T> => {
-  bundle ??= made();
-  const [file] = bundle.contents[source] ?? [];
+  locations ??= made();
+  const file = locations[source];
   if (file === undefined) throw new Error(`${source} is not in the bundle`);
-  await import(pathToFileURL(bundle.folder + file).href);
+  await import(file);
   const modules = (globalThis as { readonly [MODULES]?: Modules })[MODULES];
   return modules?.get(source) as T;
+};
+
+/**
+ * Runs a module on a thread that loads no TypeScript, like those of a node, and gives it the `Locations`. Node's type stripper detaches
+ * an array buffer, after which V8 checks each access to a typed array on that thread.
+ */
+export const threadAsNodesRun = (file: string): Worker => {
+  locations ??= made();
+  const { code } = transformSync(file, readFileSync(file, 'utf8'));
+  const url = new URL(`data:text/javascript,${encodeURIComponent(code)}`);
+  return new Worker(url, { workerData: locations });
 };
