@@ -131,8 +131,6 @@ export const captureReader = (
     counts.strayTimes = timeline.strays;
     const batch = { count: judged, bytes: batchCopy(bytes.subarray(0, judged * PACKET.size)) };
     bytes.copyWithin(0, judged * PACKET.size, count * PACKET.size);
-    // A frame that was left out may have written into the record after the last.
-    bytes.fill(0, (count - judged) * PACKET.size, (count + 1) * PACKET.size);
     count -= judged;
     return batch;
   };
