@@ -11,7 +11,7 @@
  */
 import { awaitRoom } from '#native/lanes/choking.ts';
 import { err, ok } from '#proto/result.ts';
-import type { DeliveryOutcome } from '../actor.ts';
+import type { Address, DeliveryOutcome } from '../actor.ts';
 import { KEEPER } from '../durable/keeping.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { ActorContext } from './actor-context.ts';
@@ -72,20 +72,19 @@ export class Deliveries {
     this.host = host;
   }
 
-  /** `name` is the receiver's name in log lines and dead letters. */
-  deliver(route: Route, name: string, message: Message, n: number, resume: Message): void {
+  deliver(route: Route, to: Address, message: Message, n: number, resume: Message): void {
     const trace = this.mailbox.out.trace();
     // A pool's member may have confirmed a repeated delivery before it ended.
     const isOver =
       (route.gone && !route.confirmed?.hasConfirmedRouted(n)) || this.behind?.has(route.target);
     if (route.lane === undefined || isOver || route.confirmed === undefined) {
       const reason = route.lane === undefined ? 'no-such-actor' : 'actor-stopped';
-      this.host.dead(this.mailbox, reason, name, message.kind);
+      this.host.dead(this.mailbox, reason, to.name, message.kind);
       if (route.gone) this.leaveBehind(route);
-      return this.fail(route, { n, resume, trace });
+      return this.fail(route, { n, resume, trace }, to);
     }
     const channel = this.channelOf(route, route.confirmed);
-    this.check(channel, name, n);
+    this.check(channel, to.name, n);
     if (n <= channel.confirmed.upTo) {
       // Later confirmations also cover a number that was rejected for its values, so a sender that repeats it must see that again.
       if (this.survivesMisfits) checkFit(route.lane, route.protocol, message);
@@ -237,11 +236,16 @@ export class Deliveries {
    * An ended receiver may return and confirm later numbers, which must not cover this one. A courier never retries a number, so it
    * marks it at once. A keeper sends nothing later before it has begun again with its oldest letter.
    */
-  private fail(route: Route, { n, resume, trace }: Pick<Item, 'n' | 'resume' | 'trace'>): void {
+  private fail(
+    route: Route,
+    { n, resume, trace }: Pick<Item, 'n' | 'resume' | 'trace'>,
+    to?: Address,
+  ): void {
     if (this.isCourier) route.confirmed?.poison(n);
-    else if (!this.isKeeper && route.target >= 0) {
+    else if (!this.isKeeper) {
       this.missed ??= new Missed();
-      this.missed.add(route.target, n);
+      if (route.target < 0 && to !== undefined) this.missed.addUnresolved(to, n);
+      else this.missed.add(route.target, n);
     }
     this.settle(resume, trace, err('no-such-actor'));
   }

@@ -3,8 +3,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
-import type { Script } from './fixtures/scripted.ts';
+import { type Script, scripted } from './fixtures/scripted.ts';
 import { counted, numbersOf, run, scriptedLine, to, who } from './scripts.ts';
+
+const POOL = { size: 2, threads: 1, route: 'consistent-hash', by: 'key' } as const;
 
 const sendAll: Script = ({ fx, to }) => {
   const receiver = to('group.quitter');
@@ -51,12 +53,17 @@ const restartHost = async (system: System): Promise<void> => {
 };
 
 /** Delivers job `n` from `host`, and returns the outcome as the end of its counter's name. */
-const deliver = async (system: System, n: number, key = ''): Promise<string> => {
+const deliver = async (
+  system: System,
+  n: number,
+  key = '',
+  path = 'group.quitter',
+): Promise<string> => {
   const outcomes = () =>
     Object.entries(numbersOf(system, 'host')!.counters).filter(([name]) => name.startsWith('done'));
   const before = new Map(outcomes());
   const job = JSON.stringify({ kind: 'job', key, n });
-  const code = `({ fx, to }) => fx.deliver(to('group.quitter'), ${job}, ${n}, { kind: 'done' })`;
+  const code = `({ fx, to }) => fx.deliver(to('${path}'), ${job}, ${n}, { kind: 'done' })`;
   await system.tell(to('host'), { kind: 'run', key: '', code });
   const [name] = await until(() => outcomes().find(([one, count]) => count !== before.get(one)));
   return name.slice('done_'.length) || 'ok';
@@ -107,8 +114,7 @@ test('neither does one that an ended actor got first of all', async () => {
 });
 
 test('a failed delivery that another member of a pool has handled stays handled', async () => {
-  const pool = { size: 2, threads: 1, route: 'consistent-hash', by: 'key' };
-  const system = await startWith({ pool });
+  const system = await startWith({ pool: POOL });
   const member = await who(system, 'group.quitter', 'a');
   await run(system, member, ({ state }) => {
     state.stashes = true;
@@ -122,4 +128,31 @@ test('a failed delivery that another member of a pool has handled stays handled'
   expect(await deliver(system, 2, 'a')).toBe('ok');
   await restartHost(system);
   expect(await deliver(system, 1, 'a')).toBe('ok');
+});
+
+test.each([
+  ['an actor', { thread: '.host' }],
+  ['a pool', { pool: POOL }],
+  ['a durable actor', { thread: '.host', durable: true }],
+])('a delivery to %s that was not started yet does not pass for handled', async (_, more) => {
+  const system = await startWith();
+  const send = (n: number) => deliver(system, n, 'a', 'late');
+  expect([await send(1), await send(2)]).toEqual(['no_such_actor', 'no_such_actor']);
+  const { actor: _name, ...child } = scriptedLine('late', more);
+  expect((await system.start(scripted, child)).ok).toBe(true);
+  expect([await send(2), await send(3)]).toEqual(['ok', 'ok']);
+  await restartHost(system);
+  expect([await send(1), await send(2), await send(3)]).toEqual(['poison', 'ok', 'ok']);
+});
+
+test('neither does one to a pool whose members had all ended', async () => {
+  const system = await startWith({ pool: POOL });
+  const member = await who(system, 'group.quitter', 'a');
+  await end(system, member);
+  await end(system, await who(system, 'group.quitter', 'a'));
+  expect(await deliver(system, 1, 'a')).toBe('no_such_actor');
+  await revive(system, member);
+  expect(await deliver(system, 2, 'a')).toBe('ok');
+  await restartHost(system);
+  expect(await deliver(system, 1, 'a')).toBe('poison');
 });
