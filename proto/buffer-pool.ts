@@ -3,16 +3,16 @@
  * been allocated, which for a stream of batches costs far more than copying them.
  */
 
-export type Copier = (bytes: Uint8Array) => Uint8Array<ArrayBuffer>;
+export type CopyBytes = (bytes: Uint8Array) => Uint8Array<ArrayBuffer>;
 
 export type BufferPool = {
   /** The copy begins at the start of its buffer. One that is never released is ordinary garbage. */
-  readonly copy: Copier;
+  readonly copy: CopyBytes;
   /** Takes back the copy that this view is part of, which must not be used afterwards. Returns false for other memory. */
   readonly release: (view: ArrayBufferView) => boolean;
 };
 
-export const freshCopy: Copier = (bytes) => new Uint8Array(bytes);
+export const freshCopy: CopyBytes = (bytes) => new Uint8Array(bytes);
 
 /** Buffers are multiples of this size. Smaller copies add up to little and are not pooled, so a quiet node keeps no spare memory. */
 export const GRANULE_BYTES = 8 << 10;

@@ -8,7 +8,9 @@
  *   vectorAt(floatsOf(message.vectors), row)[F.syn_flag_cnt]
  */
 
-import { layoutOf } from './record-layout.ts';
+import type { CopyBytes } from './buffer-pool.ts';
+import { FEATURE_COUNT } from './features.ts';
+import { bytesOf, layoutOf } from './record-layout.ts';
 
 export {
   areFinite,
@@ -288,6 +290,25 @@ export const FLOW_MARK = {
   /** The flow was built from sampled packets. Its handshake is `syn` if all of them were SYNs, and otherwise `none`. */
   sampled: 0x80,
 } as const;
+
+type Rows<B extends ArrayBufferLike> = {
+  readonly count: number;
+  readonly vectors: Float32Array<B>;
+  readonly columns: Uint8Array<B>;
+};
+
+/** A copy of the first `count` flows. */
+export const copyRows = (
+  { count, vectors, columns }: Rows<ArrayBufferLike>,
+  copy: CopyBytes,
+): Rows<ArrayBuffer> => {
+  const { buffer, byteOffset } = copy(bytesOf(vectors.subarray(0, count * FEATURE_COUNT)));
+  return {
+    count,
+    vectors: new Float32Array(buffer, byteOffset, count * FEATURE_COUNT),
+    columns: copy(columns.subarray(0, count * FLOW.size)),
+  };
+};
 
 export const flowFirstMs = (view: DataView, row: number): number =>
   FLOW.get.firstUs(view, row) / 1000;

@@ -1,11 +1,11 @@
 /** The memory of outgoing batches. `fx.tell` copies a message, so each step can reuse what the step before it has sent. */
-import { bufferPool, type Copier } from '#proto/buffer-pool.ts';
+import { bufferPool, type CopyBytes } from '#proto/buffer-pool.ts';
 
 /** Enough for the several batches that one second of thousands of hosts makes. */
 const SPARE_BYTES_MAX = 8 << 20;
 
 export type OutputMemory = {
-  readonly copy: Copier;
+  readonly copy: CopyBytes;
   /** Ends the life of all copies so far. */
   readonly recycle: () => void;
 };

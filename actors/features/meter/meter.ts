@@ -6,16 +6,15 @@
  * table emits its least recently used flow.
  */
 
-import { type Copier, freshCopy } from '#proto/buffer-pool.ts';
+import { type CopyBytes, freshCopy } from '#proto/buffer-pool.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import {
   BATCH_MAX,
-  bytesOf,
   type CloseReason,
+  copyRows,
   FEATURE_COUNT,
   FLOW,
-  floatsOf,
   PACKET,
   QUESTION,
   TCP_FLAG,
@@ -85,7 +84,7 @@ const { offset: P, size: PACKET_BYTES } = PACKET;
 
 /** Finished flows are written into reused buffers. Each batch is a copy of the filled part. */
 type Out = {
-  readonly copy: Copier;
+  readonly copy: CopyBytes;
   full: FlowBatch[];
   readonly vectors: Float32Array;
   readonly columns: Uint8Array;
@@ -109,7 +108,7 @@ type State = {
   backUs: number;
 };
 
-const newOut = (copy: Copier): Out => {
+const newOut = (copy: CopyBytes): Out => {
   const columns = new Uint8Array(BATCH_MAX * FLOW.size);
   const vectors = new Float32Array(BATCH_MAX * FEATURE_COUNT);
   return { copy, full: [], vectors, columns, view: new DataView(columns.buffer), count: 0 };
@@ -121,11 +120,7 @@ const clearOut = (out: Out): void => {
 };
 
 const cut = (out: Out): void => {
-  out.full.push({
-    count: out.count,
-    vectors: floatsOf(out.copy(bytesOf(out.vectors.subarray(0, out.count * FEATURE_COUNT)))),
-    columns: out.copy(out.columns.subarray(0, out.count * FLOW.size)),
-  });
+  out.full.push(copyRows(out, out.copy));
   clearOut(out);
 };
 

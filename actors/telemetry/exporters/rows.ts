@@ -6,6 +6,7 @@ import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import {
   CLOSE_REASONS,
+  copyRows,
   F,
   FEATURE_COUNT,
   FLOW,
@@ -14,7 +15,8 @@ import {
   TCP_FLAG,
 } from '#proto/flow-batch.ts';
 import { isV4, TCP, UDP } from '#proto/ip.ts';
-import { copyRows, handshakeOf, type RowBatch } from '../flows/rows.ts';
+import { batchCopy } from '../batch-memory.ts';
+import { handshakeOf, type RowBatch } from '../flows/rows.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES, UDP_HEADER_BYTES } from './headers.ts';
 import {
   asks,
@@ -226,7 +228,7 @@ export const recordWriter = (countMax: number): RecordWriter => {
       count += 1;
     },
     take: () => {
-      const batch = copyRows({ count, vectors, columns });
+      const batch = copyRows({ count, vectors, columns }, batchCopy);
       vectors.fill(Number.NaN, 0, count * FEATURE_COUNT);
       columns.fill(0, 0, count * FLOW.size);
       count = 0;

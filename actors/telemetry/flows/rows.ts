@@ -1,8 +1,8 @@
 /** Converts rows of text cells from any source to vectors and FLOW records. Labels are kept apart, never in a vector. */
 import { CONTEXT } from '#proto/context.ts';
 import {
-  bytesOf,
   CLOSE_REASONS,
+  copyRows,
   F,
   FEATURE_COUNT,
   FEATURE_NAMES,
@@ -88,16 +88,6 @@ const newWriter = (batchMax: number): Writer => {
   const columns = new Uint8Array(batchMax * FLOW.size);
   const vectors = new Float32Array(batchMax * FEATURE_COUNT);
   return { vectors, columns, view: new DataView(columns.buffer), count: 0 };
-};
-
-/** A copy of the first `count` rows. */
-export const copyRows = ({ vectors, columns, count }: RowBatch): RowBatch => {
-  const { buffer } = batchCopy(bytesOf(vectors.subarray(0, count * FEATURE_COUNT)));
-  return {
-    count,
-    vectors: new Float32Array(buffer, 0, count * FEATURE_COUNT),
-    columns: batchCopy(columns.subarray(0, count * FLOW.size)),
-  };
 };
 
 /** A value as it stands in the table, short enough for the log. */
@@ -295,7 +285,7 @@ export const rowWriter = (fileIndex: number, batchMax: number, labels: LabelTabl
     isFull: () => writer.count >= batchMax,
     isEmpty: () => writer.count === 0,
     take: () => {
-      const batch = copyRows(writer);
+      const batch = copyRows(writer, batchCopy);
       writer.count = 0;
       return batch;
     },
