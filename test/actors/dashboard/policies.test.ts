@@ -162,7 +162,7 @@ test(
     const anomalies = [reportAt(0, Date.now())];
     await answer(page, '/anomalies?*', { anomalies, total: 1, next: null });
     await page.goto(host().url);
-    await page.getByText('agreed by the committee').waitFor();
+    await page.getByLabel('The gravest attack').getByText('agreed by the committee').waitFor();
     const said = await page.getByLabel('The gravest attack').textContent();
     expect(said).not.toMatch(/not in force|not yet/);
     stalled.push('enforcement');
