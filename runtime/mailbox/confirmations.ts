@@ -3,13 +3,14 @@
  * skipped as poison. They are kept in shared memory, so they survive a crash of either side, and a restarted sender gets the same
  * outcomes again.
  */
+import { FailedRanges, failedRangesBytes } from './failed-ranges.ts';
 
 /**
  * Size of the ring of poison delivery numbers. A sender has at most 1,024 unconfirmed deliveries, so it always reads an outcome
  * before its slot is reused. A restarted sender may ask about older deliveries, for which only the most recent poison numbers are
  * known.
  */
-export const POISON_MAX = 1024;
+const POISON_MAX = 1024;
 /** Array indices of the four counters and of the first poison number. */
 const UP_TO = 0;
 const POISONED = 1;
@@ -18,13 +19,16 @@ const ROUTED = 2;
 const HIGHEST = 3;
 const FIRST = 4;
 
-export const confirmationsBytes = 8 * (FIRST + POISON_MAX);
+const WORDS = FIRST + POISON_MAX;
+export const confirmationsBytes = 8 * WORDS + failedRangesBytes;
 
 export class Confirmations {
   private readonly words: BigInt64Array;
+  readonly failed: FailedRanges;
 
   constructor(memory: SharedArrayBuffer) {
-    this.words = new BigInt64Array(memory);
+    this.words = new BigInt64Array(memory, 0, WORDS);
+    this.failed = new FailedRanges(memory, 8 * WORDS);
   }
 
   /** This number and all before it are confirmed. */

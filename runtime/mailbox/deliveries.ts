@@ -72,7 +72,8 @@ export class Deliveries {
     this.host = host;
   }
 
-  deliver(route: Route, to: Address, message: Message, n: number, resume: Message): void {
+  /** Returns false if the delivery is not sent, because it has failed or was confirmed before. */
+  deliver(route: Route, to: Address, message: Message, n: number, resume: Message): boolean {
     const trace = this.mailbox.out.trace();
     // A pool's member may have confirmed a repeated delivery before it ended.
     const isOver =
@@ -81,7 +82,9 @@ export class Deliveries {
       const reason = route.lane === undefined ? 'no-such-actor' : 'actor-stopped';
       this.host.dead(this.mailbox, reason, to.name, message.kind);
       if (route.gone) this.leaveBehind(route);
-      return this.fail(route, { n, resume, trace }, to);
+      this.noteFailure(route, n, to);
+      this.settle(resume, trace, err('no-such-actor'));
+      return false;
     }
     const channel = this.channelOf(route, route.confirmed);
     this.check(channel, to.name, n);
@@ -89,11 +92,15 @@ export class Deliveries {
       // Later confirmations also cover a number that was rejected for its values, so a sender that repeats it must see that again.
       if (this.survivesMisfits) checkFit(route.lane, route.protocol, message);
       channel.last = n;
-      return this.settle(resume, trace, endOf(channel, n));
+      this.settle(resume, trace, channel.confirmed.failed.has(n) ? poison() : endOf(channel, n));
+      return false;
     }
     // A delivery that is rejected, here or for its values, does not use up its number, so the core can retry it.
-    if (channel.items.length === UNCONFIRMED_MAX)
-      return this.settle(resume, trace, err('too-many'));
+    if (channel.items.length === UNCONFIRMED_MAX) {
+      channel.confirmed.failed.add([n, n], channel.last);
+      this.settle(resume, trace, err('too-many'));
+      return false;
+    }
     const { message: copy, copies } = this.mailbox.snapshots.take(
       route.lane,
       route.protocol,
@@ -102,8 +109,9 @@ export class Deliveries {
     channel.last = n;
     channel.items.push({ n, message: this.host.pool.detached(copy), copies, resume, trace });
     this.pending++;
-    this.missed?.overtake(route.target, n, channel.confirmed);
+    channel.confirmed.failed.remove(n);
     this.send(channel);
+    return true;
   }
 
   /** Reads confirmations, and sends pending deliveries while their lanes have room. */
@@ -227,7 +235,8 @@ export class Deliveries {
     for (const item of items.splice(0)) {
       this.mailbox.snapshots.release(item);
       this.host.dead(this.mailbox, 'actor-stopped', `#${route.target}`, item.message.kind);
-      this.fail(route, item);
+      this.noteFailure(route, item.n);
+      this.settle(item.resume, item.trace, err('no-such-actor'));
     }
     channel.sent = 0;
   }
@@ -236,18 +245,15 @@ export class Deliveries {
    * An ended receiver may return and confirm later numbers, which must not cover this one. A courier never retries a number, so it
    * marks it at once. A keeper sends nothing later before it has begun again with its oldest letter.
    */
-  private fail(
-    route: Route,
-    { n, resume, trace }: Pick<Item, 'n' | 'resume' | 'trace'>,
-    to?: Address,
-  ): void {
-    if (this.isCourier) route.confirmed?.poison(n);
-    else if (!this.isKeeper) {
+  private noteFailure(route: Route, n: number, to?: Address): void {
+    const { confirmed } = route;
+    if (this.isKeeper || !Number.isSafeInteger(n)) return;
+    if (this.isCourier) confirmed?.poison(n);
+    else if (confirmed !== undefined) confirmed.failed.add([n, n], confirmed.upTo);
+    else if (to !== undefined) {
       this.missed ??= new Missed();
-      if (route.target < 0 && to !== undefined) this.missed.addUnresolved(to, n);
-      else this.missed.add(route.target, n);
+      this.missed.add(route, to, n);
     }
-    this.settle(resume, trace, err('no-such-actor'));
   }
 
   private leaveBehind({ target }: Route): void {
@@ -274,6 +280,8 @@ export class Deliveries {
   }
 }
 
+const poison = (): DeliveryOutcome => ({ ...err('no-such-actor'), reason: 'poison' });
+
 /** Returns the outcome of a delivery that its receiver has confirmed. */
 const endOf = ({ confirmed }: Channel, n: number): DeliveryOutcome =>
-  confirmed.isPoison(n) ? { ...err('no-such-actor'), reason: 'poison' } : ok({});
+  confirmed.isPoison(n) ? poison() : ok({});

@@ -1,63 +1,44 @@
 /**
- * The deliveries of one sender that have failed because their receiver had ended or did not exist. Once it runs, its confirmation
- * of a later number would cover them too, and a restarted sender that repeats one would be told that it was handled. So they become poison
- * when they are overtaken. Until then the sender may still retry them.
+ * The deliveries of one sender that have failed before it had a lane to their receiver, and so before there was shared memory to
+ * record them in (failed-ranges.ts). They are moved there with the first delivery that finds a lane.
  */
 import { renew } from '#proto/bounded-map.ts';
 import type { Address } from '../actor.ts';
-import { type Confirmations, POISON_MAX } from './confirmations.ts';
+import { type Range, spanning } from './failed-ranges.ts';
+import type { Route } from './routes.ts';
 
 /** A program may build addresses from its input, so only the newest of those without a receiver are remembered. */
 const ADDRESSES_MAX = 256;
 
 const keyOf = ({ name, branch = '' }: Address): string => `${branch}/${name}`;
 
-const withNumber = (n: number, numbers = new Set<number>()): Set<number> => {
-  // The confirmations could not hold more marks.
-  if (numbers.add(n).size > POISON_MAX) numbers.delete(numbers.values().next().value!);
-  return numbers;
-};
+const withNumber = (n: number, range: Range = [n, n]): Range => spanning(range, [n, n]);
 
 export class Missed {
-  /** Numbers that a removed child leaves here do no harm, because only those that its successor never gets are marked. */
-  private readonly byReceiver = new Map<number, Set<number>>();
-  private readonly byAddress = new Map<string, Set<number>>();
+  /** Numbers that a removed child leaves here do no harm, because only those that its successor never gets stay marked. */
+  private readonly byReceiver = new Map<number, Range>();
+  private readonly byAddress = new Map<string, Range>();
 
-  add(receiver: number, n: number): void {
-    this.byReceiver.set(receiver, withNumber(n, this.byReceiver.get(receiver)));
-  }
-
-  /** Like `add`, for an address that has led to no actor, or to a pool without a living member. */
-  addUnresolved(to: Address, n: number): void {
+  /** The route has no target if the address has led to no actor, or to a pool without a living member. */
+  add({ target }: Route, to: Address, n: number): void {
     const key = keyOf(to);
-    renew(this.byAddress, key, withNumber(n, this.byAddress.get(key)), ADDRESSES_MAX);
+    if (target >= 0) this.byReceiver.set(target, withNumber(n, this.byReceiver.get(target)));
+    else renew(this.byAddress, key, withNumber(n, this.byAddress.get(key)), ADDRESSES_MAX);
   }
 
   /** The address now leads to these receivers. Any of them might have been the one for its failed deliveries. */
-  resolve(to: Address, receivers: readonly { readonly target: number }[]): void {
-    if (this.byAddress.size === 0) return;
+  resolve(to: Address, receivers: readonly Route[]): void {
+    if (this.byAddress.size + this.byReceiver.size === 0) return;
     const key = keyOf(to);
-    for (const n of this.byAddress.get(key) ?? []) {
-      for (const { target } of receivers) this.add(target, n);
-    }
+    const ofAddress = this.byAddress.get(key);
     this.byAddress.delete(key);
-  }
-
-  /** The sender tries this number again, so its earlier failure at this receiver has no more meaning. */
-  retry(receiver: number, n: number): void {
-    this.byReceiver.get(receiver)?.delete(n);
-  }
-
-  /** Marks the failed deliveries before `n` as poison. It must be called before the receiver can see `n`. */
-  overtake(receiver: number, n: number, confirmed: Confirmations): void {
-    const numbers = this.byReceiver.get(receiver);
-    if (numbers === undefined) return;
-    numbers.delete(n);
-    for (const missed of numbers) {
-      if (missed > n) continue;
-      if (missed > confirmed.upTo) confirmed.poison(missed);
-      numbers.delete(missed);
+    for (const { target, confirmed } of receivers) {
+      const own = this.byReceiver.get(target);
+      const range = own && ofAddress ? spanning(own, ofAddress) : (own ?? ofAddress);
+      if (range === undefined) continue;
+      confirmed?.failed.add(range, confirmed.upTo);
+      if (confirmed === undefined) this.byReceiver.set(target, range);
+      else this.byReceiver.delete(target);
     }
-    if (numbers.size === 0) this.byReceiver.delete(receiver);
   }
 }

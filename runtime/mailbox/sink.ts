@@ -138,11 +138,11 @@ export class Sink {
     const one = route.pool === undefined ? route : route.pool.receiverOf(message, n);
     const { deliveries } = this.mailbox;
     if (one?.lane !== undefined) deliveries.missed?.resolve(to, route.pool?.members ?? [one]);
+    const isSent = deliveries.deliver(one ?? route, to, message, n, resume);
+    if (route.pool === undefined) return;
+    one?.confirmed?.routed(n);
     // A delivery that has failed at one member of a pool may now be handled by another.
-    if (route.pool !== undefined && deliveries.missed !== undefined)
-      for (const { target } of route.pool.members) deliveries.missed.retry(target, n);
-    deliveries.deliver(one ?? route, to, message, n, resume);
-    if (route.pool !== undefined) one?.confirmed?.routed(n);
+    if (isSent) for (const { confirmed } of route.pool.members) confirmed?.failed.remove(n);
   }
 
   confirm(delivery: Delivered): void {

@@ -156,3 +156,38 @@ test('neither does one to a pool whose members had all ended', async () => {
   await restartHost(system);
   expect(await deliver(system, 1, 'a')).toBe('poison');
 });
+
+test('a failure is remembered although the sender restarts before it delivers again', async () => {
+  const system = await startWith();
+  expect(await deliver(system, 1)).toBe('ok');
+  await end(system, 'group.quitter');
+  expect(await deliver(system, 2)).toBe('no_such_actor');
+  await restartHost(system);
+  expect(await deliver(system, 1)).toBe('no_such_actor');
+  await revive(system, 'group.quitter');
+  expect(await deliver(system, 3)).toBe('ok');
+  await restartHost(system);
+  expect([await deliver(system, 1), await deliver(system, 2)]).toEqual(['ok', 'poison']);
+});
+
+const sendTooMany: Script = ({ fx, to }) => {
+  for (let n = 10; n <= 30_000; n += 10)
+    fx.deliver(to('group.quitter'), { kind: 'job', key: 'a', n }, n, { kind: 'done' });
+};
+
+test.each([
+  ['an actor', { thread: '.host' }],
+  ['a pool', { pool: POOL }],
+  ['a durable actor', { thread: '.host', durable: true }],
+])('deliveries that were too many for %s do not pass for handled', async (_, more) => {
+  const system = await startWith(more);
+  await run(system, 'host', sendTooMany);
+  await counted(system, 'host', 'done', 1_024);
+  await counted(system, 'host', 'done_too_many', 1_976);
+  for (const n of [20_000, 30_010]) expect(await deliver(system, n, 'a')).toBe('ok');
+  await restartHost(system);
+  const repeated = [];
+  for (const n of [10_240, 10_250, 20_000, 30_000, 30_010])
+    repeated.push(await deliver(system, n, 'a'));
+  expect(repeated).toEqual(['ok', 'poison', 'ok', 'poison', 'ok']);
+});
