@@ -54,9 +54,12 @@ const emptyBytesMax: WindowStatistic = (view, row) =>
 /** An FTP client that downloads files sends more than this per connection. */
 const SILENT_BYTES_MAX = 4;
 
-/** The number of completed connections, if the clients send almost no data. Such connections only occupy slots. */
+/**
+ * The number of completed connections, if the clients send almost no data. Such connections only occupy slots. Without the server's
+ * direction, forged pairs of a SYN and an ACK look the same.
+ */
 const silentConnections: WindowStatistic = (view, row) => {
-  const made = get.handshakes(view, row);
+  const made = completed(view, row);
   const packets = get.tcpPackets(view, row);
   const isShort =
     packets <= SILENT_PACKETS_MAX * made ||

@@ -93,3 +93,20 @@ test.each([
     expect([...new Set(found)]).toEqual(threats);
   },
 );
+
+test.each([
+  ['pairs of a SYN and an ACK are a flood', 0, ['ddos']],
+  ['as many visitors with a request are none', 300, []],
+])("without the server's direction, %s", async (_, bytes, threats) => {
+  const found = await threatsOf((scene) => {
+    const whole = { ...scene, packets: [] as Scene['packets'] };
+    for (let i = 0; i < 1_500; i += 1) {
+      const ends = { client: scene.outside(), server: scene.inside(9), port: 443 };
+      const line = talk(whole, { ...ends, atUs: scene.beganUs + i * 3_000, tripUs: 600 });
+      line.open();
+      if (bytes > 0) line.say('client', bytes, '\x16\x03\x01');
+    }
+    scene.packets.push(...whole.packets.filter(({ toPort }) => toPort === 443));
+  });
+  expect(found).toEqual(threats);
+});
