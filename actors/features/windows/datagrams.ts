@@ -21,6 +21,7 @@ import type { Host } from './host.ts';
 import { silenceWeight } from './one-way.ts';
 import { isSought, isToSearcher, noteSearch } from './searches.ts';
 import type { Segment } from './segment.ts';
+import type { WindowSettings } from './settings.ts';
 import { followStandIn } from './stand-ins.ts';
 import { followsSetup } from './stream-setups.ts';
 import type { Turn } from './turn.ts';
@@ -141,6 +142,17 @@ const AMPLIFIERS: ReadonlySet<number> = new Set([
   17, 19, 111, 123, 389, 1900, 3283, 3702, 10001, 11211,
 ]);
 const GROWN_TIMES = 2;
+
+/** Whether such a service has responded with much more than it was asked. */
+export const isGrown = (
+  { reflectedPayloadBytesMin }: WindowSettings,
+  port: number,
+  askedBytes: number,
+  answerBytes: number,
+): boolean =>
+  AMPLIFIERS.has(port) &&
+  answerBytes >= Math.max(reflectedPayloadBytesMin, GROWN_TIMES * askedBytes);
+
 /** A DNS response counts only if it has a rarely used type and is large enough to be fragmented (RFC 8482). */
 const DNS = 53;
 const PACKED_BYTES_MIN = 1_400;
@@ -169,9 +181,7 @@ export const isAmplified = (
       !isInternalAt(home, view, destinationAt, sourceAt)
     );
   }
-  if (!AMPLIFIERS.has(sourcePort)) return false;
-  const isLarge = payloadBytes >= windows.settings.reflectedPayloadBytesMin;
-  if (!isLarge || payloadBytes < GROWN_TIMES * asked) return false;
+  if (!isGrown(windows.settings, sourcePort, asked, payloadBytes)) return false;
   return !isInternalAt(home, view, destinationAt, sourceAt);
 };
 

@@ -7,6 +7,7 @@ import { FLOW, type WindowSide } from '#proto/flow-batch.ts';
 import { isIcmp, TCP, UDP } from '#proto/ip.ts';
 import { delayOf, LATE_MAX_S } from '#proto/late-flows.ts';
 import { acquaint, areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
+import { countAmplified } from './amplified-flows.ts';
 import { countBot } from './bots.ts';
 import { C, FINE_BUCKETS, plus, settle } from './counters.ts';
 import { countDealing, countPorts, weighFlood } from './dealings.ts';
@@ -304,6 +305,7 @@ export const observeFlow = (
   // A multicast stream is not a flood, but an excess of multicast ICMP is.
   if (group && !isIcmp(p.protocol)) return;
   creditSender(windows, columns, row);
+  countAmplified(windows, columns, row, vectors, facts);
   const hasEarlier =
     beginner !== undefined && hasEarlierPackets(p, columns, beginner, facts, verdict.unasked);
   const target = hostOf(windows, 'destination', columns, isHeavy || hasEarlier);
