@@ -268,6 +268,10 @@ export const FLOW = layoutOf({
   /** TCP payload that the vector counts more than once, up to RESENT_BYTES_MAX. Only packets show it; 0 for other sources. */
   forwardResentBytes: 'u16',
   backwardResentBytes: 'u16',
+  /** For a sampled flow, its rate up to 65,535 and the TCP flags of its samples. All are 0 for other flows, and from older sensors. */
+  sampling: 'u16',
+  sampledForwardFlags: 'u8',
+  sampledBackwardFlags: 'u8',
 });
 
 /** Sizes are compared only among sessions smaller than this. The limit keeps an upload from hiding behind one sequence number. */

@@ -45,3 +45,32 @@ export const SERVICE_PORTS: ReadonlySet<number> = new Set([
   1433, 1521, 1883, 2049, 3128, 3306, 3389, 5432, 5672, 5900, 5985, 5986, 6379, 8000, 8080, 8443,
   8883, 9092, 9200, 27_017,
 ]);
+
+/** UDP services that answer with more than they are asked (CISA alert TA14-017A), and IKE (500, 4500). */
+export const REFLECTOR_PORTS: readonly number[] = [
+  17, 19, 53, 69, 111, 123, 137, 161, 389, 500, 520, 1900, 3283, 3702, 4500, 5093, 5353, 5683,
+  10001, 11211, 27015,
+];
+
+/** Many large datagrams also come from these reflector ports on request: TFTP, SNMP, IPsec, CoAP, media and games. */
+const BULK_PORTS: ReadonlySet<number> = new Set([69, 161, 500, 4500, 5683, 10001, 27015]);
+
+/** Signed DNS and authenticated NTP have larger ordinary responses than the others. */
+const AMPLIFIED_BYTES: ReadonlyMap<number, number> = new Map([
+  [53, 1_000],
+  [123, 400],
+]);
+const AMPLIFIED_BYTES_MIN = 256;
+
+/** Whether a response from this reflector port looks amplified by its size alone, when its request may not have been seen. */
+export const hasAmplifiedSize = (port: number, payloadBytes: number): boolean =>
+  !BULK_PORTS.has(port) && payloadBytes >= (AMPLIFIED_BYTES.get(port) ?? AMPLIFIED_BYTES_MIN);
+
+/**
+ * UDP services that take what they are sent and never answer: syslog, SNMP traps, flow records, statsd, collectd, GELF, Jaeger,
+ * Graphite, and the ends of VXLAN and Geneve.
+ */
+export const COLLECTOR_PORTS: readonly number[] = [
+  162, 514, 1514, 2003, 2055, 4739, 4789, 5140, 6081, 6343, 6831, 8089, 8094, 8125, 8472, 9995,
+  9996, 12201, 25826,
+];

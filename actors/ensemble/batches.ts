@@ -160,3 +160,24 @@ export const soleEndOf = (batch: Pending, row: number, threat: Threat): Finding[
   }
   return undefined;
 };
+
+/** The port of the distributed flood that this flow stands for, and 0 if it has several. Undefined for any other subject. */
+export const floodedPortOf = ({ verdicts }: Pending, row: number): number | undefined => {
+  const findings = verdicts.get('math')?.findings;
+  return findings?.hasOneEnded ? findingAt(findings, row, 'ddos')?.floodedPort : undefined;
+};
+
+/** Counts the subjects for which the engine gave no score at all. */
+export const abstentions = (batch: Pending, engine: Engine): number => {
+  const subjects = batch.flows + batch.windows;
+  const verdict = batch.verdicts.get(engine);
+  if (verdict === undefined) return subjects;
+  let silent = 0;
+  for (let row = 0; row < subjects; row += 1) {
+    const from = row * THREAT_COUNT;
+    let at = from;
+    while (at < from + THREAT_COUNT && Number.isNaN(verdict.scores[at])) at += 1;
+    if (at === from + THREAT_COUNT) silent += 1;
+  }
+  return silent;
+};

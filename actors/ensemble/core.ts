@@ -16,6 +16,7 @@ import { unreachable } from '#proto/result.ts';
 import { THREATS } from '#proto/threats.ts';
 import type { Address, Answered, Core, Effects, Listing, MessagesTo } from '#runtime/actor.ts';
 import {
+  abstentions,
   type BatchMessage,
   citationOf,
   hear,
@@ -28,7 +29,7 @@ import {
   type VerdictMessage,
 } from './batches.ts';
 import type { EnsembleConfig } from './config.ts';
-import { abstentions, type Deciding, decide, growthDue } from './decide.ts';
+import { type Deciding, decide, growthDue } from './decide.ts';
 import { countOngoing, newIncidents } from './incidents.ts';
 import { askThresholds, type LearnedSelf, thresholdsIn } from './learned.ts';
 import {

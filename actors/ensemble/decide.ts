@@ -4,7 +4,7 @@ import { F, FLOW, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
 import { isDenial, scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
 import { type AttackVector, countedSubject, plainVector, vectorsIn } from './attack-vectors.ts';
-import { clockMsOf, type Pending, soleEndOf, type Verdict } from './batches.ts';
+import { clockMsOf, floodedPortOf, type Pending, soleEndOf, type Verdict } from './batches.ts';
 import { isSoleScanner } from './beside-flood.ts';
 import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
@@ -126,8 +126,11 @@ const withoutSlight = (
 const nameOf = (family: Family, heard: readonly Heard[], subject: Subject): Threat => {
   const rules = heard.find(({ opinion }) => opinion.engine === 'rules');
   if (rules !== undefined) return rules.threat;
-  if (family.name === 'denial') return subject.source === '' ? 'ddos' : 'dos';
-  return family.threats[0] ?? 'anomaly';
+  if (family.name !== 'denial') return family.threats[0] ?? 'anomaly';
+  // `math` scores a flow only as one of the many in a distributed flood.
+  const isOfMany =
+    subject.kind === 'flow' && heard.some(({ opinion }) => opinion.engine === 'math');
+  return isOfMany || subject.source === '' ? 'ddos' : 'dos';
 };
 
 /** The address that a drop would hit, which for C2 is the server. A window with several peers is no evidence against any one. */
@@ -234,10 +237,12 @@ const vectorsOf = (
   row: number,
   subject: Subject,
   ruled: Finding | undefined,
-): readonly AttackVector[] =>
-  subject.kind === 'flow'
-    ? [plainVector(subject)]
-    : vectorsIn(batch.aggregates, row - batch.flows, subject, ruled?.reasons ?? []);
+): readonly AttackVector[] => {
+  if (subject.kind === 'window')
+    return vectorsIn(batch.aggregates, row - batch.flows, subject, ruled?.reasons ?? []);
+  const port = floodedPortOf(batch, row);
+  return [port === undefined ? plainVector(subject) : { protocol: subject.protocol, port }];
+};
 
 const MODEL_PREFIX = 'ml.';
 
@@ -380,18 +385,3 @@ export const growthDue = (deciding: Deciding, { seq, isFileEnd }: Pending): Tell
   grown(deciding.growth, seq, isFileEnd).map((decision) =>
     tellingOf(deciding.networks, decision, deciding.crypto),
   );
-
-/** Counts the subjects for which the engine gave no score at all. */
-export const abstentions = (batch: Pending, engine: Engine): number => {
-  const subjects = batch.flows + batch.windows;
-  const verdict = batch.verdicts.get(engine);
-  if (verdict === undefined) return subjects;
-  let silent = 0;
-  for (let row = 0; row < subjects; row += 1) {
-    const from = row * THREAT_COUNT;
-    let at = from;
-    while (at < from + THREAT_COUNT && Number.isNaN(verdict.scores[at])) at += 1;
-    if (at === from + THREAT_COUNT) silent += 1;
-  }
-  return silent;
-};

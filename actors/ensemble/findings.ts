@@ -18,6 +18,8 @@ export type Finding = {
   readonly unreached?: Reason;
   /** The finding concerns only this end. The other is one of many, or a bystander. */
   readonly about?: 'source' | 'target';
+  /** Only from `math`: the flow stands for a distributed flood of this port, or of several if it is 0. */
+  readonly floodedPort?: number;
 };
 
 export type Findings = {
@@ -62,7 +64,7 @@ const findingOf = (text: string): Finding | undefined => {
     return undefined;
   }
   if (!isRecord(entry) || !Array.isArray(entry.reasons)) return undefined;
-  const { threat, ruleSet, severity, about } = entry;
+  const { threat, ruleSet, severity, about, floodedPort } = entry;
   if (typeof threat !== 'string' || !isThreat(threat)) return undefined;
   const [unreached] = reasonOf(entry.unreached);
   return {
@@ -72,6 +74,7 @@ const findingOf = (text: string): Finding | undefined => {
     severity: typeof severity === 'number' ? severity : 0,
     ...(unreached !== undefined && { unreached }),
     ...((about === 'source' || about === 'target') && { about }),
+    ...(typeof floodedPort === 'number' && { floodedPort }),
   };
 };
 

@@ -73,6 +73,14 @@ export const config = z.strictObject({
     .describe(
       'An upload to one network within two hours must reach this size to count as exfiltration by its volume',
     ),
+  floodPacketsMin: z
+    .number()
+    .min(10_000)
+    .max(1e12)
+    .default(600_000)
+    .describe(
+      'In sampled or one-way flows, a host must get this many unexplained packets within a minute to count as flooded by their volume',
+    ),
   forest: z
     .strictObject({
       learnHours: z

@@ -23,6 +23,7 @@ import { accuseHabits, judge } from './judge.ts';
 import { type Memory, newMemory } from './memory.ts';
 import type { math } from './protocol.ts';
 import { judgeTries, newTries, type Tries } from './tries/tries.ts';
+import { judgeVolumes, newVolumes, type Volumes } from './volumes/volumes.ts';
 
 type Batch = MessagesTo<typeof math>;
 export type Self =
@@ -46,6 +47,7 @@ export type State = {
   /** The saved habits come from the live network, and those from this recording must not replace them. */
   isReplay: boolean;
   tries: Tries;
+  volumes: Volumes;
   forest: Forest;
   ending: boolean;
 };
@@ -85,6 +87,7 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
     state.epoch = epoch;
     state.memory = newMemory();
     state.tries = newTries(state.config);
+    state.volumes = newVolumes(state.config);
     state.forest = newForest();
     state.isResuming = true;
   }
@@ -95,6 +98,7 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
   const accusations = [
     ...judgeHabits(state.config, state.habits, batch),
     ...judgeTries(state.config, state.tries, state.habits, batch),
+    ...judgeVolumes(state.volumes, state.habits.home.named, batch),
   ];
   if (batch.windows === 0 && accusations.length === 0) {
     fx.tell(ensemble, { ...verdict, ...ABSTAINED });
@@ -123,6 +127,7 @@ export const core: Core<MathConfig, State, Self, Commands> = {
   init: (config) => ({
     ...{ config, epoch: 0, memory: newMemory(), isResuming: false, isReplay: false, ending: false },
     ...{ habits: newHabits(config), tries: newTries(config), forest: newForest() },
+    volumes: newVolumes(config),
   }),
   start: (_state, fx) => fx.io('recall', null),
   step: (state, message, fx) => {

@@ -25,6 +25,7 @@ export type Finding = {
   readonly reasons: readonly Reason[];
   /** `source` means that the flow's destination is a bystander, or one of many. */
   readonly about?: Accusation['about'];
+  readonly floodedPort?: number;
 };
 
 export type Judgement = {
@@ -350,12 +351,12 @@ const HABIT_DOUBT = 0.08;
 
 /** A habit has reached all its limits, so it scores high enough to be reported without another engine. */
 export const accuseHabits = (judgement: Judgement, accusations: readonly Accusation[]): void => {
-  for (const { subject, threat, reasons, about } of accusations) {
+  for (const { subject, threat, reasons, ...scope } of accusations) {
     const [{ value, limit }] = reasons;
     setScore(judgement.scores, subject, threat, 1 - (HABIT_DOUBT * limit) / value);
     setScore(judgement.confidences, subject, threat, COUNTED_SUPPORT);
     judgement.charged.push(subject);
-    judgement.findings.unshift({ subject, threat, reasons, about });
+    judgement.findings.unshift({ subject, threat, reasons, ...scope });
   }
 };
 

@@ -132,3 +132,10 @@ export const exportsOf = (
   const exported = entries.map((entry) => exportOf(entry, sampling, timeouts));
   return exported.toSorted((a, b) => a.atUs - b.atUs);
 };
+
+/** Returns the records of a switch that sends each sampled packet at once, by sFlow. */
+export const samplesOf = (packets: readonly LabPacket[], sampling: number): readonly Export[] =>
+  packets.map((packet) => {
+    const [one] = exportsOf([packet], sampling) as [Export];
+    return { ...one, atUs: packet.timeUs, record: { ...one.record, isSample: true } };
+  });

@@ -3,6 +3,7 @@ import { lookupTable } from '#proto/lookup-table.ts';
 import { DOUBT_WORDS } from './doubt-words.ts';
 import { figure, lasting, percent } from './figures.ts';
 import { forestWords } from './forest-words.ts';
+import { volumeWords } from './volume-words.ts';
 
 type Words = {
   readonly text: (value: number) => string;
@@ -281,6 +282,7 @@ export type HabitWords = { readonly text: string; readonly isLimit: boolean };
 const DOMAIN = 'domain.';
 const DOUBT = 'doubt.';
 const FOREST = 'forest.';
+const VOLUME = 'volume.';
 
 export const habitWords = (name: string, value: number, limit: number): HabitWords => {
   if (name.startsWith(DOMAIN)) {
@@ -293,6 +295,7 @@ export const habitWords = (name: string, value: number, limit: number): HabitWor
     return { text: DOUBT_WORDS[name.slice(DOUBT.length)] ?? name, isLimit: false };
   }
   if (name.startsWith(FOREST)) return forestWords(name.slice(FOREST.length), value, limit);
+  if (name.startsWith(VOLUME)) return volumeWords(name.slice(VOLUME.length), value, limit);
   const words = HABITS[name];
   if (words === undefined) return { text: `${name} is ${figure(value)}`, isLimit: false };
   const held = words.limit === undefined ? '' : ` (limit ${words.limit(limit)})`;

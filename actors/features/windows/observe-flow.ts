@@ -310,7 +310,7 @@ export const observeFlow = (
     beginner !== undefined && hasEarlierPackets(p, columns, beginner, facts, verdict.unasked);
   const target = hostOf(windows, 'destination', columns, isHeavy || hasEarlier);
   if (target === undefined) return;
-  countPartial(windows, columns, row, target);
+  countPartial(windows, columns, row, target, facts);
   if (hasEarlier) countEarlierPackets(windows, target, facts);
   countPresumedRepeats(windows, columns, beginner, target, facts, requests);
   count(windows, target, facts, verdict);

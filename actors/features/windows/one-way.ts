@@ -25,6 +25,8 @@ export type Border = {
   reflectedS: number;
   /** Allocated when a router's flow first needs it. */
   lone: LoneTallies | undefined;
+  /** The table of sampled-sessions.ts, allocated at the first sampled datagram. */
+  sessions: Int32Array | undefined;
 };
 
 export const newBorder = (): Border => ({
@@ -36,6 +38,7 @@ export const newBorder = (): Border => ({
   reflected: new Map(),
   reflectedS: 0,
   lone: undefined,
+  sessions: undefined,
 });
 
 const PAIRS_MIN = 32;

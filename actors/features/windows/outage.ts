@@ -58,3 +58,36 @@ export const isOfVisitor = (host: Visited, port: number, timeUs: number): boolea
   host.excusedLeft -= 1;
   return host.excusedLeft >= 0;
 };
+
+/** Samples show no completed connections, so `visits` is the rate of sampled segments other than SYNs, over about two minutes. */
+const SAMPLE_SHARE = 1 / 120;
+/** Samples come at random, so unused excuses are kept for this long. */
+const SAVED_S = 3;
+/** Each segment takes back this many excuses, so there are none while the service has half of its usual traffic. */
+const SEGMENT_COST = 2;
+
+const renewExcuses = (host: Visited, second: number): void => {
+  if (second <= host.excusedSecond) return;
+  const added = host.visits * (second - host.excusedSecond);
+  host.excusedLeft = Math.min(SAVED_S * host.visits, host.excusedLeft + added);
+  host.excusedSecond = second;
+};
+
+/** Counts a sample that is no SYN. Seconds without any do not lower the rate. */
+export const noteSampledSegment = (host: Visited, second: number): void => {
+  renewExcuses(host, second);
+  if (second > host.visitedSecond) {
+    host.visits *= 1 - SAMPLE_SHARE;
+    host.visitedSecond = second;
+  }
+  host.visits += SAMPLE_SHARE;
+  host.excusedLeft = Math.max(-host.visits, host.excusedLeft - SEGMENT_COST);
+};
+
+/** Counts a sampled SYN, and says whether it takes the place of a segment that the service no longer gets. */
+export const isSampleOfVisitor = (host: Visited, second: number): boolean => {
+  renewExcuses(host, second);
+  if (host.excusedLeft < 1) return false;
+  host.excusedLeft -= 1;
+  return true;
+};

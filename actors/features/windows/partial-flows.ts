@@ -6,12 +6,15 @@
  */
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import { TCP, UDP } from '#proto/ip.ts';
+import { hasAmplifiedSize } from '#proto/service-ports.ts';
 import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';
 import { C, FINE_BUCKETS, plus } from './counters.ts';
 import { isReflection } from './failures.ts';
 import type { Facts } from './flow-facts.ts';
 import type { Host } from './host.ts';
 import { ASKED_BY_ALL } from './one-way.ts';
+import { isSampleOfVisitor, noteSampledSegment } from './outage.ts';
+import { isOfSession } from './sampled-sessions.ts';
 import { pair } from './sketch.ts';
 import { open, type Windows } from './windows.ts';
 
@@ -46,16 +49,22 @@ export const countPartial = (
   view: DataView,
   row: number,
   receiver: Host,
+  facts: Facts,
 ): void => {
-  const { protocol } = windows.segment;
+  const { segment: p, border } = windows;
   const marks = FLOW.get.marks(view, row);
-  if (protocol === UDP && shareOf(marks) > 0) {
+  const isSampled = (marks & FLOW_MARK.sampled) !== 0;
+  if (p.protocol === UDP && shareOf(marks) > 0 && !(isSampled && isOfSession(border, p, facts))) {
     plus(receiver, C.unansweredUdp, shareOf(marks) * weightOfDatagram(windows));
   }
-  if (protocol !== TCP || (marks & FLOW_MARK.sampled) === 0) return;
-  // A sample does not show which hosts were clients before, and internal clients keep retrying a service that restarts.
-  const weight = isOneHouse(windows.segment, view) ? ACQUAINTED_WEIGHT : 1;
-  plus(receiver, C.synOnly, flowHandshake(view, row) === 'syn' ? weight : GOES_ON_WEIGHT);
+  if (p.protocol !== TCP || !isSampled) return;
+  if (flowHandshake(view, row) !== 'syn') {
+    noteSampledSegment(receiver, p.second);
+    plus(receiver, C.synOnly, GOES_ON_WEIGHT);
+  } else if (!isSampleOfVisitor(receiver, p.second)) {
+    // A sample does not show which hosts were clients before, and internal clients keep retrying a service that restarts.
+    plus(receiver, C.synOnly, isOneHouse(p, view) ? ACQUAINTED_WEIGHT : 1);
+  }
 };
 
 /** A host that sends datagrams is presumed to have answered some of those that it received. */
@@ -67,11 +76,8 @@ export const creditSender = (windows: Windows, view: DataView, row: number): voi
   if (sender !== undefined) plus(sender, C.unansweredUdp, share * SENT_WEIGHT);
 };
 
-/** Many large datagrams also come from these reflector ports on request: TFTP, SNMP, IPsec, CoAP, media and games. */
-const BULK_PORTS: ReadonlySet<number> = new Set([69, 161, 500, 4500, 5683, 10001, 27015]);
-const REFLECTED_BYTES_MIN = 256;
 /** A resolver gets large responses too, but it takes a new port for each query. */
-const REFLECTED_DNS = { bytesMin: 1_000, packetsMin: 8 } as const;
+const REFLECTED_DNS_PACKETS_MIN = 8;
 /** One server may be streaming, or answering a pool of sockets. It adds only this many packets, so it takes ten to make a flood. */
 const REFLECTED_PER_SENDER_MAX = 10;
 const REFLECTORS_MAX = 8_192;
@@ -97,11 +103,8 @@ export const admitReflected = ({ border, segment: p }: Windows, packets: number)
 export const presumedReflection = (windows: Windows, view: DataView, facts: Facts): number => {
   if (!facts.isOneWay || !facts.isExported || !isReflection(windows)) return 0;
   const { sourcePort, payloadBytes } = windows.segment;
-  if (BULK_PORTS.has(sourcePort) || isOneHouse(windows.segment, view)) return 0;
-  const isAmplified =
-    sourcePort === DNS
-      ? payloadBytes >= REFLECTED_DNS.bytesMin && facts.sentPackets >= REFLECTED_DNS.packetsMin
-      : payloadBytes >= (ASKED_BY_ALL.has(sourcePort) ? AMPLIFIED_BYTES_MIN : REFLECTED_BYTES_MIN);
+  if (!hasAmplifiedSize(sourcePort, payloadBytes) || isOneHouse(windows.segment, view)) return 0;
+  const isAmplified = sourcePort !== DNS || facts.sentPackets >= REFLECTED_DNS_PACKETS_MIN;
   return isAmplified && facts.perSecond > 0
     ? admitReflected(windows, facts.perSecond) / facts.perSecond
     : 0;

@@ -1,4 +1,6 @@
 /** The settings of the windows: ports that are treated specially, and limits on memory. */
+import { COLLECTOR_PORTS, REFLECTOR_PORTS } from '#proto/service-ports.ts';
+
 export type WindowSettings = {
   /** Addresses remembered on each side: 20 KiB as a source, 10 as a destination. */
   readonly hostsMax: number;
@@ -6,12 +8,7 @@ export type WindowSettings = {
   readonly connectionsMax: number;
   /** Ports where people log in: FTP, SSH, Telnet, RDP, VNC. Programs log in to mail and databases all the time. */
   readonly authPorts: readonly number[];
-  /** UDP services that answer with more than they are asked (CISA alert TA14-017A), and IKE (500, 4500). */
   readonly reflectorPorts: readonly number[];
-  /**
-   * UDP services that take what they are sent and never answer: syslog, SNMP traps, flow records, statsd, collectd, GELF, Jaeger,
-   * Graphite, and the ends of VXLAN and Geneve.
-   */
   readonly collectorPorts: readonly number[];
   /** A smaller datagram amplifies nothing. */
   readonly reflectedPayloadBytesMin: number;
@@ -32,14 +29,8 @@ export const WINDOW_DEFAULTS: WindowSettings = {
   hostsMax: 2_048,
   connectionsMax: 65_536,
   authPorts: [21, 22, 23, 3389, 5900],
-  reflectorPorts: [
-    17, 19, 53, 69, 111, 123, 137, 161, 389, 500, 520, 1900, 3283, 3702, 4500, 5093, 5353, 5683,
-    10001, 11211, 27015,
-  ],
-  collectorPorts: [
-    162, 514, 1514, 2003, 2055, 4739, 4789, 5140, 6081, 6343, 6831, 8089, 8094, 8125, 8472, 9995,
-    9996, 12201, 25826,
-  ],
+  reflectorPorts: REFLECTOR_PORTS,
+  collectorPorts: COLLECTOR_PORTS,
   reflectedPayloadBytesMin: 64,
   authSessionBytesMax: 8_192,
   authSessionSecondsMax: 30,

@@ -80,6 +80,8 @@ export type Accusation = {
   readonly reasons: Reasons;
   /** Unless it is `both`, the other end is one of many, or a bystander. */
   readonly about: 'source' | 'target' | 'both';
+  /** The flow stands for a distributed flood of this port, or of several if it is 0. */
+  readonly floodedPort?: number;
 };
 
 export type Habits = {
@@ -337,7 +339,7 @@ export const heedGuesses = (habits: Habits, aggregates: Uint8Array, windows: num
   }
 };
 
-type Flows = {
+export type Flows = {
   readonly flows: number;
   readonly vectors: Uint8Array;
   readonly columns: Uint8Array;

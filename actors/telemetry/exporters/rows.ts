@@ -166,6 +166,15 @@ const putExchange = (view: DataView, row: number, exchange: Exchange): void => {
   set.payloadBytes(view, row, exchange.answerBytes);
 };
 
+const SAMPLING_MAX = 0xffff;
+
+const putSampling = (view: DataView, row: number, record: FlowRecord): void => {
+  const { set } = FLOW;
+  set.sampling(view, row, Math.min(SAMPLING_MAX, Math.round(record.sampling)));
+  set.sampledForwardFlags(view, row, record.forward.flags ?? 0);
+  set.sampledBackwardFlags(view, row, record.backward?.flags ?? 0);
+};
+
 const PACKETS_MAX = 0xffff_ffff;
 
 const CLOSE_REASON = CLOSE_REASONS.indexOf('row');
@@ -201,6 +210,7 @@ const putColumns = (
   set.closeReason(view, row, CLOSE_REASON);
   set.marks(view, row, marksOf(record, isIp4));
   set.context(view, row, contextOf(record));
+  if (record.sampling > 1) putSampling(view, row, record);
   if (record.isShell === true) set.doubts(view, row, DOUBT.shell);
   if (record.question !== undefined) putQuestion(view, row, record.question);
   if (record.exchange !== undefined) putExchange(view, row, record.exchange);

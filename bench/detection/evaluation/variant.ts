@@ -14,7 +14,7 @@ import { BATCH_MAX, bytesOf } from '#proto/flow-batch.ts';
 import { suricataLogOf, wholeCaptureOf } from '#test/kit/traffic/suricata.ts';
 import type { Allowed } from '#test/lab/allowed-scanner.ts';
 import { captureOf, isArp, type LabPacket, UDP } from '#test/lab/packet.ts';
-import { exportsOf } from '#test/lab/router.ts';
+import { exportsOf, samplesOf } from '#test/lab/router.ts';
 import { ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
 import { type Made, make, type Scenario, type Split } from '#test/lab/scenarios.ts';
 import { address } from '#test/lab/scene.ts';
@@ -73,17 +73,19 @@ const preludeOf = (packets: readonly LabPacket[]): readonly LabPacket[] => {
   }).flat();
 };
 
+type Exporting = Pick<Scenario, 'sampling' | 'quirk' | 'timeouts'> & { readonly isSflow?: boolean };
+
 /**
  * Feeds the router's records to the collector, second by second. The collector starts out knowing
  * whether the router exports both directions, as if it had seen it before.
  */
-const exportedSteps = function* (
+export const exportedSteps = function* (
   packets: readonly LabPacket[],
-  { sampling = 1, quirk, timeouts }: Scenario,
+  { sampling = 1, quirk, timeouts, isSflow }: Exporting,
   oneWay: boolean,
 ): Generator<Step, void, void> {
   const passed = timeouts === undefined ? packets : [...preludeOf(packets), ...packets];
-  const exported = exportsOf(passed, sampling, timeouts)
+  const exported = (isSflow ? samplesOf : exportsOf)(passed, sampling, timeouts)
     .flatMap((one) => (quirk === undefined ? [one] : ROUTER_QUIRKS[quirk](one)))
     .sort((a, b) => a.atUs - b.atUs);
   const flags = quirk === 'zero-flags' ? 'none' : quirk === 'first-flags' ? 'first' : 'all';

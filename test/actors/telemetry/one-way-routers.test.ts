@@ -8,6 +8,7 @@ import { judge } from '../../../bench/detection/evaluation/run.ts';
 const MEMCACHED = {
   ...{ flows: 200, net: '203.0.113', senders: 200, sourcePort: 11_211, port: 40_000, portStep: 0 },
   ...{ packets: 60_000, payload: 1_400, tookS: 60, sampling: 1, isAnswered: false },
+  watchedS: 0,
 };
 
 /** The flows end evenly over half a minute. */
@@ -29,7 +30,16 @@ const found = async (over: Partial<typeof MEMCACHED>) => {
       ...(rest.isAnswered && { backward: { packets, bytes: packets * 80, flags: 0 } }),
     };
   });
-  const { count, vectors, columns } = rowsOf(records, 1);
+  const earlier = Array.from({ length: rest.watchedS / 20 }, (_, k) => {
+    const lastUs = records[0]!.lastUs - (rest.watchedS - 20 * k) * 1e6;
+    return {
+      ...records[0]!,
+      firstUs: lastUs,
+      lastUs,
+      forward: { packets: 1, bytes: 99, flags: 0 },
+    };
+  });
+  const { count, vectors, columns } = rowsOf([...earlier, ...records], 1);
   const batch = { shape: 'rows', count, vectors: bytesOf(vectors), columns } as const;
   const { incidents } = await judge([{ batch, fileEnd: true }], { ml: false });
   return incidents.map(({ threat, target }) => `${threat} ${target}`);
@@ -43,6 +53,14 @@ test.each([
   ['DNS', { sourcePort: 53 }],
 ])('amplification by %s is found in a few hundred flows', async (_, over) => {
   expect(await found(over)).toEqual(['ddos 10.0.0.5']);
+});
+
+test('bots that flood a web port from fixed ports are found once the sensor knows the network', async () => {
+  const bots = { sourcePort: 40_000, port: 80 };
+  expect(await found({ ...bots, watchedS: 200 })).toEqual(['ddos 10.0.0.5']);
+  expect(await found(bots)).toEqual([]);
+  expect(await found({ ...bots, watchedS: 200, senders: 16 })).toEqual([]);
+  expect(await found({ ...bots, watchedS: 200, net: '10.0.1' })).toEqual([]);
 });
 
 const PROBES = {
