@@ -11,13 +11,14 @@ import { FailedRanges, failedRangesBytes } from './failed-ranges.ts';
  * known.
  */
 const POISON_MAX = 1024;
-/** Array indices of the four counters and of the first poison number. */
+/** Array indices of the five counters and of the first poison number. */
 const UP_TO = 0;
 const POISONED = 1;
 const ROUTED = 2;
 /** The highest poison number. It spares all later deliveries the search of the ring. */
 const HIGHEST = 3;
-const FIRST = 4;
+const SENT = 4;
+const FIRST = 5;
 
 const WORDS = FIRST + POISON_MAX;
 export const confirmationsBytes = 8 * WORDS + failedRangesBytes;
@@ -38,6 +39,28 @@ export class Confirmations {
 
   publish(upTo: number): void {
     Atomics.store(this.words, UP_TO, BigInt(upTo));
+  }
+
+  /** The highest number that is confirmed or may be under way, also from an earlier incarnation of the sender. */
+  get accepted(): number {
+    return Math.max(this.upTo, Number(this.words[SENT]));
+  }
+
+  /** Records a delivery that is sent, for the first time or again. */
+  accept(n: number): void {
+    this.failed.remove(n);
+    if (n > this.words[SENT]!) this.words[SENT] = BigInt(n);
+  }
+
+  /** Records that the receiver has ended without `n`, which joins the failures above `after`. Nothing is under way any more. */
+  fail(n: number, after = this.upTo): void {
+    this.failed.add([n, n], after);
+    this.words[SENT] = 0n;
+  }
+
+  /** Whether this number has failed and a later one was sent. The receiver would take it for a duplicate. */
+  isOvertaken(n: number): boolean {
+    return this.failed.has(n) && n <= this.accepted;
   }
 
   /** The highest number that the sender has routed to this receiver as a member of a pool. */

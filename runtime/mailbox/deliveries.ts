@@ -82,22 +82,23 @@ export class Deliveries {
       const reason = route.lane === undefined ? 'no-such-actor' : 'actor-stopped';
       this.host.dead(this.mailbox, reason, to.name, message.kind);
       if (route.gone) this.leaveBehind(route);
-      this.noteFailure(route, n, to);
+      this.noteFailure(route, n, { to });
       this.settle(resume, trace, err('no-such-actor'));
       return false;
     }
     const channel = this.channelOf(route, route.confirmed);
     this.check(channel, to.name, n);
-    if (n <= channel.confirmed.upTo) {
+    const isOvertaken = channel.confirmed.isOvertaken(n);
+    if (isOvertaken || n <= channel.confirmed.upTo) {
       // Later confirmations also cover a number that was rejected for its values, so a sender that repeats it must see that again.
       if (this.survivesMisfits) checkFit(route.lane, route.protocol, message);
       channel.last = n;
-      this.settle(resume, trace, channel.confirmed.failed.has(n) ? poison() : endOf(channel, n));
+      this.settle(resume, trace, isOvertaken ? poison() : endOf(channel, n));
       return false;
     }
     // A delivery that is rejected, here or for its values, does not use up its number, so the core can retry it.
     if (channel.items.length === UNCONFIRMED_MAX) {
-      channel.confirmed.failed.add([n, n], channel.last);
+      channel.confirmed.failed.add([n, n], channel.confirmed.accepted);
       this.settle(resume, trace, err('too-many'));
       return false;
     }
@@ -109,7 +110,7 @@ export class Deliveries {
     channel.last = n;
     channel.items.push({ n, message: this.host.pool.detached(copy), copies, resume, trace });
     this.pending++;
-    channel.confirmed.failed.remove(n);
+    channel.confirmed.accept(n);
     this.send(channel);
     return true;
   }
@@ -232,10 +233,12 @@ export class Deliveries {
     const { route, items } = channel;
     this.pending -= items.length;
     if (items.length > 0) this.leaveBehind(route);
+    // They do not join earlier failures, because another member of a pool may have handled the numbers in between.
+    const after = (items[0]?.n ?? 0) - 1;
     for (const item of items.splice(0)) {
       this.mailbox.snapshots.release(item);
       this.host.dead(this.mailbox, 'actor-stopped', `#${route.target}`, item.message.kind);
-      this.noteFailure(route, item.n);
+      this.noteFailure(route, item.n, { after });
       this.settle(item.resume, item.trace, err('no-such-actor'));
     }
     channel.sent = 0;
@@ -245,11 +248,15 @@ export class Deliveries {
    * An ended receiver may return and confirm later numbers, which must not cover this one. A courier never retries a number, so it
    * marks it at once. A keeper sends nothing later before it has begun again with its oldest letter.
    */
-  private noteFailure(route: Route, n: number, to?: Address): void {
+  private noteFailure(
+    route: Route,
+    n: number,
+    { to, after }: { to?: Address; after?: number },
+  ): void {
     const { confirmed } = route;
     if (this.isKeeper || !Number.isSafeInteger(n)) return;
     if (this.isCourier) confirmed?.poison(n);
-    else if (confirmed !== undefined) confirmed.failed.add([n, n], confirmed.upTo);
+    else if (confirmed !== undefined) confirmed.fail(n, after);
     else if (to !== undefined) {
       this.missed ??= new Missed();
       this.missed.add(route, to, n);

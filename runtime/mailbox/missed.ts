@@ -36,7 +36,7 @@ export class Missed {
       const own = this.byReceiver.get(target);
       const range = own && ofAddress ? spanning(own, ofAddress) : (own ?? ofAddress);
       if (range === undefined) continue;
-      confirmed?.failed.add(range, confirmed.upTo);
+      confirmed?.failed.add(range, confirmed.accepted);
       if (confirmed === undefined) this.byReceiver.set(target, range);
       else this.byReceiver.delete(target);
     }

@@ -191,3 +191,48 @@ test.each([
     repeated.push(await deliver(system, n, 'a'));
   expect(repeated).toEqual(['ok', 'poison', 'ok', 'poison', 'ok']);
 });
+
+const stash = (system: System, path: string): Promise<boolean> =>
+  run(system, path, ({ state }) => {
+    state.stashes = true;
+  });
+
+test('a failed delivery stays failed while the one that has overtaken it is still open', async () => {
+  const system = await startWith();
+  await end(system, 'group.quitter');
+  expect(await deliver(system, 1)).toBe('no_such_actor');
+  await revive(system, 'group.quitter');
+  await stash(system, 'group.quitter');
+  await who(system, 'group.quitter');
+  await run(system, 'host', ({ fx, to }) =>
+    fx.deliver(to('group.quitter'), { kind: 'job', key: '', n: 2 }, 2, { kind: 'lost' }),
+  );
+  await who(system, 'host');
+  await restartHost(system);
+  const repeated = deliver(system, 1);
+  await who(system, 'host');
+  await run(system, 'group.quitter', ({ fx, state }) => {
+    state.stashes = false;
+    fx.unstash();
+  });
+  expect(await repeated).toBe('poison');
+});
+
+test('two ends of a member do not fail what another has handled between them', async () => {
+  const system = await startWith({ pool: POOL });
+  const member = await who(system, 'group.quitter', 'a');
+  for (const n of [1, 3]) {
+    await stash(system, member);
+    await who(system, member);
+    const failed = deliver(system, n, 'a');
+    await who(system, 'host');
+    await end(system, member);
+    expect([await failed, await deliver(system, n + 1, 'a')]).toEqual(['no_such_actor', 'ok']);
+    await revive(system, member);
+  }
+  expect(await deliver(system, 5, 'a')).toBe('ok');
+  await restartHost(system);
+  const repeated = [];
+  for (const n of [1, 2, 3]) repeated.push(await deliver(system, n, 'a'));
+  expect(repeated).toEqual(['poison', 'ok', 'poison']);
+});
