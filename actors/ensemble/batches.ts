@@ -161,12 +161,6 @@ export const soleEndOf = (batch: Pending, row: number, threat: Threat): Finding[
   return undefined;
 };
 
-/** The port of the distributed flood that this flow stands for, and 0 if it has several. Undefined for any other subject. */
-export const floodedPortOf = ({ verdicts }: Pending, row: number): number | undefined => {
-  const findings = verdicts.get('math')?.findings;
-  return findings?.hasOneEnded ? findingAt(findings, row, 'ddos')?.floodedPort : undefined;
-};
-
 /** Counts the subjects for which the engine gave no score at all. */
 export const abstentions = (batch: Pending, engine: Engine): number => {
   const subjects = batch.flows + batch.windows;

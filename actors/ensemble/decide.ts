@@ -4,9 +4,10 @@ import { F, FLOW, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
 import { isDenial, scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
 import { type AttackVector, countedSubject, plainVector, vectorsIn } from './attack-vectors.ts';
-import { clockMsOf, floodedPortOf, type Pending, soleEndOf, type Verdict } from './batches.ts';
+import { clockMsOf, type Pending, soleEndOf, type Verdict } from './batches.ts';
 import { isSoleScanner } from './beside-flood.ts';
 import type { EnsembleConfig } from './config.ts';
+import { floodAt, floodSubject } from './estimated-floods.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
 import { FAMILIES, type Family } from './families.ts';
 import { type Finding, findingAt } from './findings.ts';
@@ -126,11 +127,8 @@ const withoutSlight = (
 const nameOf = (family: Family, heard: readonly Heard[], subject: Subject): Threat => {
   const rules = heard.find(({ opinion }) => opinion.engine === 'rules');
   if (rules !== undefined) return rules.threat;
-  if (family.name !== 'denial') return family.threats[0] ?? 'anomaly';
-  // `math` scores a flow only as one of the many in a distributed flood.
-  const isOfMany =
-    subject.kind === 'flow' && heard.some(({ opinion }) => opinion.engine === 'math');
-  return isOfMany || subject.source === '' ? 'ddos' : 'dos';
+  if (family.name === 'denial') return subject.source === '' ? 'ddos' : 'dos';
+  return family.threats[0] ?? 'anomaly';
 };
 
 /** The address that a drop would hit, which for C2 is the server. A window with several peers is no evidence against any one. */
@@ -240,7 +238,7 @@ const vectorsOf = (
 ): readonly AttackVector[] => {
   if (subject.kind === 'window')
     return vectorsIn(batch.aggregates, row - batch.flows, subject, ruled?.reasons ?? []);
-  const port = floodedPortOf(batch, row);
+  const port = floodAt(batch, row)?.port;
   return [port === undefined ? plainVector(subject) : { protocol: subject.protocol, port }];
 };
 
@@ -293,13 +291,15 @@ const decideSubject = (
   tellings: Telling[],
 ): void => {
   const { config, recall } = deciding;
-  let subject: Subject | undefined;
+  let own: Subject | undefined;
   for (const family of FAMILIES) {
     if ((accusations & family.bits) === 0) continue;
-    subject ??=
+    own ??=
       row < batch.flows
         ? flowSubject(batch.columns, row)
         : windowSubject(batch.aggregates, row - batch.flows);
+    const flood = family.name === 'denial' ? floodAt(batch, row) : undefined;
+    const subject = flood === undefined ? own : floodSubject(own, flood);
     const heard = withoutSlight(deciding, batch, row, subject, heardOn(batch, row, family));
     if (!heard.some(({ opinion }) => opinion.score >= RECALLED_FROM)) continue;
     const address = subject[family.about];

@@ -3,6 +3,7 @@
  * parsed only on demand.
  */
 import { fromUtf8 } from '#proto/bytes.ts';
+import { type EstimatedFlood, FLOOD_SCOPES } from '#proto/estimated-flood.ts';
 import { vectorAt } from '#proto/flow-batch.ts';
 import { EXPLAINED_FROM, modelReasons, parseMeasure } from '#proto/model-reasons.ts';
 import { isThreat, scoreAt, type Threat } from '#proto/threats.ts';
@@ -18,8 +19,8 @@ export type Finding = {
   readonly unreached?: Reason;
   /** The finding concerns only this end. The other is one of many, or a bystander. */
   readonly about?: 'source' | 'target';
-  /** Only from `math`: the flow stands for a distributed flood of this port, or of several if it is 0. */
-  readonly floodedPort?: number;
+  /** Only from `math`: the flood that the flow stands for. */
+  readonly flood?: EstimatedFlood;
 };
 
 export type Findings = {
@@ -29,6 +30,7 @@ export type Findings = {
   places: ReadonlyMap<number, readonly number[]> | undefined;
   /** Whether any finding concerns only one end. */
   readonly hasOneEnded: boolean;
+  readonly hasFloods: boolean;
   /** Set for a model, whose findings are computed on demand instead of being listed. */
   readonly judged: Judged | undefined;
 };
@@ -55,6 +57,12 @@ const reasonOf = (value: unknown): Reason[] => {
   return [{ feature, value: observed, limit, ...named }];
 };
 
+const floodOf = (value: unknown): EstimatedFlood | undefined => {
+  if (!isRecord(value) || typeof value.port !== 'number') return undefined;
+  const scope = FLOOD_SCOPES.find((one) => one === value.scope);
+  return scope && { scope, port: value.port };
+};
+
 const findingOf = (text: string): Finding | undefined => {
   let entry: unknown;
   try {
@@ -64,7 +72,8 @@ const findingOf = (text: string): Finding | undefined => {
     return undefined;
   }
   if (!isRecord(entry) || !Array.isArray(entry.reasons)) return undefined;
-  const { threat, ruleSet, severity, about, floodedPort } = entry;
+  const { threat, ruleSet, severity, about } = entry;
+  const flood = floodOf(entry.flood);
   if (typeof threat !== 'string' || !isThreat(threat)) return undefined;
   const [unreached] = reasonOf(entry.unreached);
   return {
@@ -74,7 +83,7 @@ const findingOf = (text: string): Finding | undefined => {
     severity: typeof severity === 'number' ? severity : 0,
     ...(unreached !== undefined && { unreached }),
     ...((about === 'source' || about === 'target') && { about }),
-    ...(typeof floodedPort === 'number' && { floodedPort }),
+    ...(flood !== undefined && { flood }),
   };
 };
 
@@ -95,7 +104,7 @@ const placesIn = (text: string): Map<number, number[]> => {
 export const findingsIn = (bytes: Uint8Array, judged?: Judged): Findings => {
   const text = fromUtf8(bytes) ?? '';
   const hasOneEnded = text.includes('"about":"source"') || text.includes('"about":"target"');
-  return { text, places: undefined, hasOneEnded, judged };
+  return { text, places: undefined, hasOneEnded, hasFloods: text.includes('"flood":'), judged };
 };
 
 const findingOfModel = (

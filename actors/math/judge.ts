@@ -25,7 +25,7 @@ export type Finding = {
   readonly reasons: readonly Reason[];
   /** `source` means that the flow's destination is a bystander, or one of many. */
   readonly about?: Accusation['about'];
-  readonly floodedPort?: number;
+  readonly flood?: Accusation['flood'];
 };
 
 export type Judgement = {

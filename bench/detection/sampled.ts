@@ -28,14 +28,16 @@ type Scenario = {
 
 const cellOf = async ({ kind, name, make }: Scenario, isInbound: boolean): Promise<string> => {
   const timesS: number[] = [];
-  let reported = 0;
+  let [reported, limited] = [0, 0];
   for (let variant = first; variant < first + variants; variant += 1) {
     const which = { name, split: values.split as Split, variant, isInbound };
     const { incidents, floodedS } = await judgeSamples(make, which);
     if (incidents.length > 0) reported += 1;
+    if (incidents.some(({ action }) => action !== 'none')) limited += 1;
     if (floodedS !== undefined && floodedS >= 0) timesS.push(floodedS);
   }
-  if (kind === 'benign') return `${reported} of ${variants} with a false incident`;
+  if (kind === 'benign')
+    return `${reported} of ${variants} with a false incident, ${limited} with a policy`;
   const medianS = timesS.sort((a, b) => a - b)[timesS.length >> 1];
   return `${timesS.length} of ${variants} found${medianS ? `, median ${medianS.toFixed(0)} s` : ''}`;
 };

@@ -42,8 +42,13 @@ const recordedIn = ({ flows }: AnomalyPayload, evidence: Json): Ends => {
 };
 
 /** The networks over which a flood was spread. If there were too many to record, it is the one that triggered the report. */
-const networksIn = (evidence: Json): readonly string[] => {
-  const newest = parseIp(carpet.safeParse(evidence).data?.subject.address ?? '');
+const networksIn = ({ type, dst_ip }: AnomalyPayload, evidence: Json): readonly string[] => {
+  // A flow that stands for carpet bombing has no target. A flow of any other flood lacks one only if that is protected.
+  const isOfFlow = type === 'ddos' && dst_ip === '' && withheldIn(evidence)?.length === 0;
+  const host = isOfFlow ? flow.safeParse(evidence).data?.subject.destination : undefined;
+  const newest = parseIp(
+    carpet.safeParse(evidence).data?.subject.address ?? addressesIn([host ?? ''])[0] ?? '',
+  );
   if (newest === undefined) return [];
   const recorded = recordedEnds.safeParse(evidence).data?.ends.targets ?? [];
   const networks = recorded.flatMap((text) => parseCidr(text) ?? []);
@@ -67,7 +72,7 @@ export const endsOf = (payload: AnomalyPayload, evidence: Json): Ends => {
   const scanner = src_ip === '' ? scannerNetworkOf(payload, evidence) : '';
   return {
     sources: scanner !== '' ? [scanner] : addressesIn(src_ip === '' ? sources : [src_ip]),
-    targets: [...addressesIn(dst_ip === '' ? peers : [dst_ip]), ...networksIn(evidence)],
+    targets: [...addressesIn(dst_ip === '' ? peers : [dst_ip]), ...networksIn(payload, evidence)],
   };
 };
 
@@ -134,7 +139,7 @@ export const endWords = (payload: AnomalyPayload, evidence: Json): EndWords => {
   const { sources, targets } = endsOf(payload, evidence);
   const withheld = withheldIn(evidence);
   const orProtected = withheld?.length === 0 ? '' : ' (or a protected one)';
-  const isCarpet = networksIn(evidence).length > 0;
+  const isCarpet = networksIn(payload, evidence).length > 0;
   const senders = isCarpet ? 'external addresses' : (SENDERS[payload.type] ?? 'several addresses');
   const hints = targets.length === 0 ? hintOf(evidence) : [];
   // The window of a busy host has several peers, even if the finding is about one connection.

@@ -26,7 +26,7 @@ export const volumeWords = (
     const sampled = `these are estimates from one packet in ${figure(value)}`;
     return { text: value > 1 ? sampled : 'the router exports one direction', isLimit: false };
   }
-  const counted = `${figure(value)} ${KINDS[name] ?? name} from many senders within a minute`;
+  const counted = `${figure(value)} ${KINDS[name] ?? name} within a minute`;
   const text = `${counted}, more than the target's other traffic accounts for (limit ${figure(limit)})`;
   return { text, isLimit: true };
 };

@@ -28,14 +28,20 @@ const DOWN_AFTER_VISITS = 5;
 /** Linux sends a SYN ten times in 35 seconds. */
 const SYNS_PER_VISIT_MAX = 16;
 
-/** Counts a completed connection to `port`. The busiest port is chosen by majority vote. */
+/** The busiest port is chosen by majority vote, in which a visit of another port counts `share` against it. */
+const isBusiest = (host: Visited, port: number, share: number): boolean => {
+  if (port === host.visitedPort) return true;
+  host.visits -= share;
+  if (host.visits > 0) return false;
+  host.visitedPort = port;
+  host.visits = 0;
+  return true;
+};
+
+/** Counts a completed connection to `port`. */
 export const noteVisit = (host: Visited, port: number, second: number): void => {
-  if (port !== host.visitedPort) {
-    host.visits -= VISIT_SHARE;
-    if (host.visits > 0) return;
-    host.visitedPort = port;
-    host.visits = 0;
-  } else if (second > host.visitedSecond) {
+  if (!isBusiest(host, port, VISIT_SHARE)) return;
+  if (second > host.visitedSecond) {
     host.visits *= (1 - VISIT_SHARE) ** (second - host.visitedSecond);
   }
   host.visits += VISIT_SHARE;
@@ -74,7 +80,8 @@ const renewExcuses = (host: Visited, second: number): void => {
 };
 
 /** Counts a sample that is no SYN. Seconds without any do not lower the rate. */
-export const noteSampledSegment = (host: Visited, second: number): void => {
+export const noteSampledSegment = (host: Visited, port: number, second: number): void => {
+  if (!isBusiest(host, port, SAMPLE_SHARE)) return;
   renewExcuses(host, second);
   if (second > host.visitedSecond) {
     host.visits *= 1 - SAMPLE_SHARE;
@@ -85,7 +92,8 @@ export const noteSampledSegment = (host: Visited, second: number): void => {
 };
 
 /** Counts a sampled SYN, and says whether it takes the place of a segment that the service no longer gets. */
-export const isSampleOfVisitor = (host: Visited, second: number): boolean => {
+export const isSampleOfVisitor = (host: Visited, port: number, second: number): boolean => {
+  if (port !== host.visitedPort) return false;
   renewExcuses(host, second);
   if (host.excusedLeft < 1) return false;
   host.excusedLeft -= 1;

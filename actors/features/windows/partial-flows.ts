@@ -59,9 +59,9 @@ export const countPartial = (
   }
   if (p.protocol !== TCP || !isSampled) return;
   if (flowHandshake(view, row) !== 'syn') {
-    noteSampledSegment(receiver, p.second);
+    noteSampledSegment(receiver, p.destinationPort, p.second);
     plus(receiver, C.synOnly, GOES_ON_WEIGHT);
-  } else if (!isSampleOfVisitor(receiver, p.second)) {
+  } else if (!isSampleOfVisitor(receiver, p.destinationPort, p.second)) {
     // A sample does not show which hosts were clients before, and internal clients keep retrying a service that restarts.
     plus(receiver, C.synOnly, isOneHouse(p, view) ? ACQUAINTED_WEIGHT : 1);
   }

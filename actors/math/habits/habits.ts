@@ -4,6 +4,7 @@
  */
 
 import { hex } from '#proto/bytes.ts';
+import type { EstimatedFlood } from '#proto/estimated-flood.ts';
 import { floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import type { Threat } from '#proto/threats.ts';
@@ -80,8 +81,7 @@ export type Accusation = {
   readonly reasons: Reasons;
   /** Unless it is `both`, the other end is one of many, or a bystander. */
   readonly about: 'source' | 'target' | 'both';
-  /** The flow stands for a distributed flood of this port, or of several if it is 0. */
-  readonly floodedPort?: number;
+  readonly flood?: EstimatedFlood;
 };
 
 export type Habits = {

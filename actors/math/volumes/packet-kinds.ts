@@ -5,6 +5,7 @@
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { isEchoRequest, isIcmp, SEGMENT_REPEATS_MAX, TCP, UDP } from '#proto/ip.ts';
 import { COLLECTOR_PORTS, hasAmplifiedSize, REFLECTOR_PORTS } from '#proto/service-ports.ts';
+import type { Direction } from './direction.ts';
 
 /** Indices into a host's counts. The kinds that it receives come first, and are followed by those that it sends. */
 export const KIND = {
@@ -15,19 +16,6 @@ export const KIND = {
 export type Kind = (typeof KIND)[keyof typeof KIND];
 export const KINDS = Object.keys(KIND).length;
 
-/** One direction of a flow. */
-export type Direction = {
-  readonly protocol: number;
-  readonly fromPort: number;
-  readonly toPort: number;
-  /** The packets that the exporter has seen, and their mean payload, which is NaN if it may be none. */
-  readonly packets: number;
-  readonly payloadBytes: number;
-  /** The TCP flags of all those packets together; 0 if they are unknown. */
-  readonly flags: number;
-  readonly icmpType: number;
-};
-
 export type Symptom = {
   readonly feature: string;
   /** Kinds that legitimate packets of this kind come with, and how many packets each of theirs accounts for. */
@@ -36,6 +24,8 @@ export type Symptom = {
   readonly samplesMin: number;
   /** `baseline`: a few hosts get such packets all the time. `responses`: only missing responses set them apart from ordinary ones. */
   readonly needs?: 'baseline' | 'responses';
+  /** Multiplies the lowest limit. */
+  readonly factor?: number;
 };
 
 const symptom = (
@@ -54,7 +44,7 @@ const PER_RESPONSE = 128;
 
 export const SYMPTOMS: { readonly [kind in Kind]?: Symptom } = {
   [KIND.syn]: symptom('syn', { ack: 1, data: 1 }),
-  [KIND.control]: symptom('control', { ack: 2, data: 2, sentData: 2, sentAck: 2 }),
+  [KIND.control]: symptom('control', { syn: 1, ack: 1, data: 2, sentAck: 2 }),
   [KIND.ack]: symptom('ack', { sentData: 4, sentAck: 4 }, 'responses'),
   [KIND.data]: symptom('data', { sentData: 4, sentAck: PER_RESPONSE }, 'responses'),
   [KIND.tcpFragment]: symptom('fragment', { data: 8 }, 'baseline'),
@@ -64,6 +54,15 @@ export const SYMPTOMS: { readonly [kind in Kind]?: Symptom } = {
   [KIND.udpFragment]: symptom('fragment', { datagram: 8, collected: 8, sentUdp: 8 }, 'baseline'),
   [KIND.icmp]: symptom('icmp', { sentData: 1, sentUdp: 2, sentOther: 2 }, 'baseline'),
   [KIND.other]: symptom('other', { sentOther: PER_RESPONSE }, 'responses'),
+};
+
+/**
+ * These apply to a host whose responses are not seen. A service that moves to it looks the same as a flood, so that must be far
+ * larger. A change of routes brings TCP traffic as well.
+ */
+export const BLIND_SYMPTOMS: typeof SYMPTOMS = {
+  [KIND.datagram]: { ...symptom('datagram', { ack: 4, data: 4 }, 'baseline'), factor: 30 },
+  [KIND.other]: { ...symptom('other', { ack: 4, data: 4 }, 'baseline'), factor: 30 },
 };
 
 const { syn, ack, psh, fin, rst } = TCP_FLAG;

@@ -1,8 +1,9 @@
-/** The packets that one host exchanges with other sites in a minute, by kind, and how many it usually does. */
+/** The packets that one host or network exchanges with other sites in a minute, by kind, and how many it usually does. */
 import { KIND, KINDS, type Kind, type Symptom } from './packet-kinds.ts';
 import type { Surge } from './surge.ts';
 
 export type Volume = {
+  readonly isNetwork: boolean;
   minute: number;
   /** Estimated packets of each kind in this minute and in the last one, and their peak before that. */
   current: number[];
@@ -21,7 +22,8 @@ export type Volume = {
 
 const NONE: readonly number[] = Array(KINDS).fill(0);
 
-export const newVolume = (minute: number): Volume => ({
+export const newVolume = (minute: number, isNetwork: boolean): Volume => ({
+  isNetwork,
   minute,
   current: [...NONE],
   previous: NONE,
@@ -50,6 +52,8 @@ const closeMinute = (volume: Volume, minutes: number): void => {
   volume.previous = volume.current;
   volume.current = [...NONE];
   volume.minute += minutes;
+  for (const [kind, { alarm }] of volume.surges ?? [])
+    if (alarm === undefined) volume.surges?.delete(kind);
 };
 
 export const advanceTo = (volume: Volume, minute: number): void => {
@@ -70,12 +74,18 @@ const SURGE_FACTOR = 4;
 export const limitOf = (
   { current, previous, usual, sampling }: Volume,
   kind: Kind,
-  { explainedBy, samplesMin }: Symptom,
+  { explainedBy, samplesMin, needs, factor = 1 }: Symptom,
   packetsMin: number,
 ): number => {
-  let limit = Math.max(packetsMin, samplesMin * sampling) + SURGE_FACTOR * usual[kind]!;
-  // The usual traffic counts too, because the clients of a server that has failed keep trying.
-  for (const [other, weight] of explainedBy)
-    limit += weight * Math.max(current[other]! + previous[other]!, usual[other]!);
+  const lowest = Math.max(factor * packetsMin, samplesMin * sampling);
+  // A flood that grows slowly is learned, so the baseline counts only so far where other kinds explain all legitimate packets.
+  const learned = needs === undefined ? Math.min(lowest, usual[kind]!) : usual[kind]!;
+  let limit = lowest + SURGE_FACTOR * learned;
+  for (const [other, weight] of explainedBy) {
+    // The two directions of a long flow may be exported in different minutes.
+    const recent = current[other]! + (other >= KIND.sentData ? previous[other]! : 0);
+    // The earlier traffic counts too, because the clients of a server that has failed keep trying.
+    limit += weight * Math.max(recent, previous[other]!, usual[other]!);
+  }
   return limit;
 };

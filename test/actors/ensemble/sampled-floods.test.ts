@@ -1,5 +1,6 @@
 /** Floods and legitimate peaks in a router's samples, from the collector to the report. Traffic and labels are generated. */
 import { expect, test } from 'vitest';
+import { endWords } from '#actors/ensemble/explain/ends.ts';
 import { habitWords } from '#actors/ensemble/explain/habit-words.ts';
 import { replay } from '#actors/ensemble/replay/replay.ts';
 import { err } from '#proto/result.ts';
@@ -11,6 +12,7 @@ import {
   CHANGE_S,
   type Link,
   type Span,
+  sample,
   serve,
   WEB,
 } from '#test/lab/sampled/link.ts';
@@ -133,9 +135,84 @@ test('the windows take neither the calls of a server for a flood, nor the visito
     peers: 600,
     parts: [['in', 1, { payload: 900 }]],
   } as const;
-  const meeting = await judged((link) => serve(link, [CHANGE_S, CHANGE_S + 30], 1e6, calls), {
+  const meeting = await judged((link) => serve(link, [CHANGE_S, CHANGE_S + 30], 250_000, calls), {
     isInbound: true,
+    sampling: 1_024,
   });
   const outage = await judged(SAMPLED_PEAKS.outage, { name: 'outage', sampling: 2_048 });
   expect([meeting.incidents, outage.incidents]).toEqual([[], []]);
+});
+
+const datagrams = (link: Link, span: Span, perSecond: number, port: number, peers: number): void =>
+  serve(link, span, perSecond, {
+    protocol: UDP,
+    port,
+    peers,
+    parts: [['in', 1, { payload: 900 }]],
+  });
+
+test('carpet bombing is one report that names the network and leads to no policy', async () => {
+  const { incidents, told } = await judged((link) =>
+    sample(link, AFTER, 60_000, () => ({
+      ...{ from: link.outside(), to: link.inside(link.rng.between(1, 250)), protocol: TCP },
+      ...{ fromPort: 443, toPort: link.rng.between(1_024, 65_535), flags: 0x12 },
+    })),
+  );
+  expect(incidents).toMatchObject([{ threat: 'ddos', source: '', target: '', action: 'none' }]);
+  expect(endWords(told[0]!.payload, evidenceIn(told[0]!)).to).toMatch(/^[\d.]+\.0\/24$/);
+});
+
+test.each([
+  [
+    'is named, and not dropped',
+    80,
+    200_000,
+    [{ threat: 'dos', source: expect.stringMatching(/\d/), action: 'rate_limit' }],
+  ],
+  ['may be a tunnel at a lower rate', 80, 60_000, []],
+  ['may be a stream at another port', 5_004, 200_000, []],
+])('a single sender of datagrams %s', async (_, port, perSecond, expected) => {
+  const { incidents } = await judged((link) => datagrams(link, AFTER, perSecond, port, 1));
+  expect(incidents).toMatchObject(expected);
+});
+
+test.each([
+  [700_000, 1],
+  [150_000, 0],
+])(
+  '%d datagrams a second between fixed ports are %d incidents if no response is sampled',
+  async (perSecond, count) => {
+    const flood = (link: Link) => datagrams(link, AFTER, perSecond, 27_016, 100);
+    expect((await judged(flood, { isInbound: true, sampling: 16_384 })).incidents).toHaveLength(
+      count,
+    );
+  },
+);
+
+test('the limit spares the port of a service that was there before', async () => {
+  const { told } = await judged((link) => {
+    datagrams(link, ALWAYS, 20_000, 80, 100);
+    datagrams(link, AFTER, 130_000, 22, 100);
+  });
+  expect(told[0]?.payload.dst_ports).toEqual([22]);
+});
+
+test('a flood of resets is found although it grows slowly', async () => {
+  const { floodedS } = await judged((link) => {
+    for (let minute = 0; minute < 8; minute += 1)
+      reflection({ flags: 0x04 }, [60 * minute, 60 * minute + 60], 3_000 * 1.7 ** minute)(link);
+  });
+  expect(floodedS).toBeDefined();
+});
+
+test('the outage of a service excuses no SYNs to another port', async () => {
+  const { floodedS } = await judged((link) => {
+    serve(link, [0, CHANGE_S], 200_000, WEB);
+    serve(link, [CHANGE_S + 20, AFTER[1]], 130_000, {
+      protocol: TCP,
+      port: 22,
+      parts: [['in', 1, { flags: 0x02 }]],
+    });
+  });
+  expect(floodedS).toBeGreaterThan(0);
 });

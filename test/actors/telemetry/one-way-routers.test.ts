@@ -57,10 +57,11 @@ test.each([
 
 test('bots that flood a web port from fixed ports are found once the sensor knows the network', async () => {
   const bots = { sourcePort: 40_000, port: 80 };
-  expect(await found({ ...bots, watchedS: 200 })).toEqual(['ddos 10.0.0.5']);
+  expect(await found({ ...bots, watchedS: 260 })).toEqual(['ddos 10.0.0.5']);
+  expect(await found({ ...bots, watchedS: 260, tookS: 250 })).toEqual([]);
   expect(await found(bots)).toEqual([]);
-  expect(await found({ ...bots, watchedS: 200, senders: 16 })).toEqual([]);
-  expect(await found({ ...bots, watchedS: 200, net: '10.0.1' })).toEqual([]);
+  expect(await found({ ...bots, watchedS: 260, senders: 16 })).toEqual([]);
+  expect(await found({ ...bots, watchedS: 260, net: '10.0.1' })).toEqual([]);
 });
 
 const PROBES = {
