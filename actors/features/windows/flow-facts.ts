@@ -34,6 +34,7 @@ export type Facts = {
   /** It is unknown whether there was a response. */
   readonly isOneWay: boolean;
   readonly isExported: boolean;
+  readonly isSampled: boolean;
   readonly isLogged: boolean;
   /** The flow comes from a log or an exporter with long timeouts, which do not report connections that are still open. */
   readonly isOpenUntold: boolean;
@@ -230,6 +231,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     sentPackets: forward,
     isOneWay,
     isExported,
+    isSampled: (marks & FLOW_MARK.sampled) !== 0,
     isLogged,
     isOpenUntold: hidesOpenConnections(columns, row),
     isHalf,

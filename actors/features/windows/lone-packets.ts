@@ -4,7 +4,7 @@
  * that is older than the sensor, so lone packets count only in numbers that the ordinary flows around them do not explain.
  */
 import { hasPresumedFlags } from '#proto/context.ts';
-import { F, FEATURE_COUNT, FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
+import { F, FEATURE_COUNT } from '#proto/flow-batch.ts';
 import {
   CLIENT_PORT_FROM,
   isIcmp,
@@ -116,7 +116,7 @@ const isJudged = (p: Segment, view: DataView, row: number, facts: Facts): boolea
   facts.isExported &&
   !facts.isLogged &&
   !isIcmp(p.protocol) &&
-  (FLOW.get.marks(view, row) & FLOW_MARK.sampled) === 0 &&
+  !facts.isSampled &&
   !hasPresumedFlags(view, row) &&
   !isLocalAt(p.home, view, p.sourceAt) &&
   !isOneHouse(p, view);

@@ -52,6 +52,9 @@ const DNS = 53;
 
 const MINUTE_US = 60e6;
 
+/** A ping and its own reply are hardly ever both sampled, so each request accounts for others, with a margin for chance. */
+const REPLIES_PER_PING = 2;
+
 /** The assessment of the current flow, given the earlier traffic between its hosts. */
 type Verdict = {
   /** Unsolicited packets per second. */
@@ -156,8 +159,9 @@ const noteEnds = (windows: Windows, columns: DataView, turn: Turn, facts: Facts)
 
 /** Returns the unsolicited packets per second. Clears `turn.attempt` if the flow belongs to another conversation. */
 const unaskedIn = (windows: Windows, columns: DataView, turn: Turn, facts: Facts): number => {
-  const { protocol, isReport } = windows.segment;
-  if (isReport) return unexpectedOf(windows, columns, facts.perSecond);
+  const { protocol, isReport, echoAnswer } = windows.segment;
+  if (isReport || (echoAnswer && facts.isSampled))
+    return unexpectedOf(windows, columns, facts.perSecond);
   if (isIcmp(protocol)) return pingsIn(windows.segment, columns, turn, facts);
   if (protocol !== TCP) return weighFlow(windows, columns, turn, facts);
   if (facts.strays === 0) return 0;
@@ -296,6 +300,8 @@ export const observeFlow = (
     countPeer(beginner, columns, p.destinationAt, p.destinationHash, p.second);
     if (facts.isExported && turn.completed && !facts.isAccepted) noteUnanswered(beginner, p.second);
     if (turn.attempt) expectReports(beginner, facts.perSecond);
+    else if (facts.isSampled && p.echoRequest)
+      expectReports(beginner, REPLIES_PER_PING * facts.perSecond);
     // Flows have no TTL, so only its ports show a traceroute.
     if (!group && !isTraced(p.protocol, p.destinationPort)) {
       countFailure(windows, columns, beginner, turn, p.destinationHash, p.destinationPort, isCut);

@@ -53,7 +53,7 @@ export const countPartial = (
 ): void => {
   const { segment: p, border } = windows;
   const marks = FLOW.get.marks(view, row);
-  const isSampled = (marks & FLOW_MARK.sampled) !== 0;
+  const { isSampled } = facts;
   if (p.protocol === UDP && shareOf(marks) > 0 && !(isSampled && isOfSession(border, p, facts))) {
     plus(receiver, C.unansweredUdp, shareOf(marks) * weightOfDatagram(windows));
   }

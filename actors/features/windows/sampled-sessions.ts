@@ -18,7 +18,9 @@ export const isOfSession = (border: Border, p: Segment, facts: Facts): boolean =
   // Later fragments have no ports, and must not replace those of the first ones.
   const hosts = pair(p.sourceHash + Number(ports === 0), p.destinationHash) | 0;
   const at = 2 * (hosts & (SLOTS - 1));
-  const goesOn = sessions[at] === hosts ? sessions[at + 1] === ports : facts.sentPackets > 1;
+  // A flood of one port repeats source ports by chance. The calls of a gateway have a port of their own at both ends.
+  const isSameTarget = sessions[at] === hosts && (sessions[at + 1]! & 0xffff) === p.destinationPort;
+  const goesOn = isSameTarget ? sessions[at + 1] === ports : facts.sentPackets > 1;
   sessions[at] = hosts;
   sessions[at + 1] = ports;
   return goesOn || !facts.isOneWay;

@@ -4,7 +4,7 @@ import { endWords } from '#actors/ensemble/explain/ends.ts';
 import { habitWords } from '#actors/ensemble/explain/habit-words.ts';
 import { replay } from '#actors/ensemble/replay/replay.ts';
 import { err } from '#proto/result.ts';
-import { TCP, UDP } from '#test/lab/packet.ts';
+import { ICMP, TCP, UDP } from '#test/lab/packet.ts';
 import { SAMPLED_FLOODS } from '#test/lab/sampled/floods.ts';
 import {
   AFTER,
@@ -215,4 +215,31 @@ test('the outage of a service excuses no SYNs to another port', async () => {
     });
   });
   expect(floodedS).toBeGreaterThan(0);
+});
+
+test('the many calls of a few gateways are no flood', async () => {
+  const calls = (link: Link): void => {
+    const gateways = Array.from({ length: 16 }, link.outside);
+    sample(link, [CHANGE_S, CHANGE_S + 10], 40_000, () => {
+      const call = link.rng.between(0, 799);
+      const ports = { fromPort: 20_000 + 2 * call, toPort: 30_000 + 2 * call };
+      return { from: gateways[call % 16]!, to: link.server, protocol: UDP, payload: 172, ...ports };
+    });
+  };
+  const { incidents } = await judged(calls, { variant: NETFLOW, isInbound: true, sampling: 64 });
+  expect(incidents.filter(({ action }) => action !== 'none')).toEqual([]);
+});
+
+test.each([
+  ['the requests of a monitor are no flood', 8, 0],
+  ['no request are a flood', 3, 1],
+])('echo replies to %s', async (_, icmpType, count) => {
+  const parts = [
+    ['out', 1, { icmpType }],
+    ['in', 1, { icmpType: 0 }],
+  ] as const;
+  const sweep = (link: Link) =>
+    serve(link, [CHANGE_S, CHANGE_S + 10], 25_000, { protocol: ICMP, port: 0, parts });
+  const { incidents } = await judged(sweep, { sampling: 256 });
+  expect(incidents.filter(({ action }) => action !== 'none')).toHaveLength(count);
 });
