@@ -17,6 +17,7 @@ const POISONED = 1;
 const ROUTED = 2;
 /** The highest poison number. It spares all later deliveries the search of the ring. */
 const HIGHEST = 3;
+/** The highest number that has been sent. Only the sender uses it, so it needs no atomic access. */
 const SENT = 4;
 const FIRST = 5;
 

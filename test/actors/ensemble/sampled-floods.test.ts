@@ -97,7 +97,7 @@ test('a report gives its estimate in words, and can be replayed', async () => {
 
 test('a lasting flood is not learned, and its reports end with it', async () => {
   const { told } = await judged((link) => {
-    reflection({}, [CHANGE_S, CHANGE_S + 600])(link);
+    reflection({}, [CHANGE_S, CHANGE_S + 600], 35_000)(link);
     reflection({}, [CHANGE_S + 600, CHANGE_S + 900], 2_000)(link);
   });
   const { first_seen_ms: firstMs, last_seen_ms: lastMs } = told.at(-1)!.payload;
