@@ -11,7 +11,7 @@ import { FailedRanges, failedRangesBytes } from './failed-ranges.ts';
  * known.
  */
 const POISON_MAX = 1024;
-/** Array indices of the five counters and of the first poison number. */
+/** Array indices of the six counters and of the first poison number. */
 const UP_TO = 0;
 const POISONED = 1;
 const ROUTED = 2;
@@ -19,7 +19,9 @@ const ROUTED = 2;
 const HIGHEST = 3;
 /** The highest number that has been sent. Only the sender uses it, so it needs no atomic access. */
 const SENT = 4;
-const FIRST = 5;
+/** The lowest number that may have been in the lane when the receiver ended; 0 once another is sent. Only the sender uses it. */
+const LEFT = 5;
+const FIRST = 6;
 
 const WORDS = FIRST + POISON_MAX;
 export const confirmationsBytes = 8 * WORDS + failedRangesBytes;
@@ -49,18 +51,31 @@ export class Confirmations {
 
   /** Records a delivery that is sent, for the first time or again. */
   accept(n: number): void {
+    this.forgetHandled();
+    this.words[LEFT] = 0n;
     this.failed.remove(n);
     if (n > this.words[SENT]!) this.words[SENT] = BigInt(n);
   }
 
   /** Records that the receiver has ended without `n`, which joins the failures above `after`. Nothing is under way any more. */
   fail(n: number, after = this.upTo): void {
-    this.failed.add([n, n], after);
+    const { upTo, accepted, failed } = this;
+    // Numbers that have failed before, for example as too many, never reached the lane.
+    if (accepted > upTo)
+      this.words[LEFT] = BigInt(Math.max(upTo, failed.highestUpTo(accepted)) + 1);
+    failed.add([n, n], after);
     this.words[SENT] = 0n;
+  }
+
+  /** A receiver that returns handles what it finds in its lane, although those deliveries were reported as failed. */
+  private forgetHandled(): void {
+    const left = Number(this.words[LEFT]);
+    if (left > 0 && this.upTo >= left) this.failed.remove(left, this.upTo);
   }
 
   /** Whether this number has failed and a later one was sent. The receiver would take it for a duplicate. */
   isOvertaken(n: number): boolean {
+    this.forgetHandled();
     return this.failed.has(n) && n <= this.accepted;
   }
 

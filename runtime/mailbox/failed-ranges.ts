@@ -26,13 +26,17 @@ export class FailedRanges {
     this.words = new Float64Array(memory, offset, WORDS);
   }
 
-  /** Each delivery asks this, and nearly always for a number above all ranges, so the search begins at the end. */
   has(n: number): boolean {
+    return n > 0 && this.highestUpTo(n) === n;
+  }
+
+  /** The highest failed number that is not above `n`, or 0. Nearly every `n` is above all ranges, so the search begins at the end. */
+  highestUpTo(n: number): number {
     const { words } = this;
-    for (let at = 2 * words[0]!; at > 0 && n <= words[at]!; at -= 2) {
-      if (n >= words[at - 1]!) return true;
+    for (let at = 2 * words[0]!; at > 0; at -= 2) {
+      if (n >= words[at - 1]!) return Math.min(n, words[at]!);
     }
-    return false;
+    return 0;
   }
 
   /** `accepted` is the highest number that is confirmed or still under way. All failures above it form one range. */
@@ -47,16 +51,18 @@ export class FailedRanges {
     this.replace(kept, words[0]!, range);
   }
 
-  /** The sender tries this number again, so its earlier failure has no more meaning. */
-  remove(n: number): void {
-    if (!this.has(n)) return;
+  /** These numbers are tried again or were handled after all, so their earlier failure has no more meaning. */
+  remove(first: number, last = first): void {
+    if (this.highestUpTo(last) < first) return;
     const { words } = this;
-    let at = words[0]! - 1;
-    while (words[2 * at + 1]! > n) at--;
-    const [first, last] = [words[2 * at + 1]!, words[2 * at + 2]!];
-    const before = first < n ? [first, n - 1] : [];
-    const after = n < last ? [n + 1, last] : [];
-    this.replace(at, at + 1, [...before, ...after]);
+    let end = words[0]!;
+    while (words[2 * end - 1]! > last) end--;
+    let start = end - 1;
+    while (start > 0 && words[2 * start]! >= first) start--;
+    const [lowest, highest] = [words[2 * start + 1]!, words[2 * end]!];
+    const before = lowest < first ? [lowest, first - 1] : [];
+    const after = last < highest ? [last + 1, highest] : [];
+    this.replace(start, end, [...before, ...after]);
   }
 
   /** Replaces the ranges from `start` up to `end`. It writes once, so that a thread that is terminated leaves no half of a change. */

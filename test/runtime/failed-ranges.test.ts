@@ -24,6 +24,29 @@ test('a number counts as failed exactly if its last attempt has failed', () => {
   fc.assert(property, { seed: 15, numRuns: 200 });
 });
 
+test('removing a span removes exactly its numbers', () => {
+  const number = fc.integer({ min: 1, max: 40 });
+  const property = fc.property(
+    fc.uniqueArray(number, { maxLength: 30 }),
+    number,
+    number,
+    (all, a, b) => {
+      const [failed, first, last] = [open(), Math.min(a, b), Math.max(a, b)];
+      const numbers = Array.from({ length: 40 }, (_, k) => k + 1);
+      let accepted = 0;
+      for (const n of numbers) {
+        if (all.includes(n)) failed.add([n, n], accepted);
+        else accepted = n;
+      }
+      failed.remove(first, last);
+      const left = numbers.filter((n) => all.includes(n) && (n < first || n > last));
+      expect(numbers.filter((n) => failed.has(n))).toEqual(left);
+      expect(failed.highestUpTo(last)).toBe(left.findLast((n) => n <= last) ?? 0);
+    },
+  );
+  fc.assert(property, { seed: 15, numRuns: 300 });
+});
+
 test('what was confirmed before it failed stays confirmed', () => {
   const failed = open();
   failed.add([1, 2], 5);

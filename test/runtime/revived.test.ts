@@ -218,6 +218,26 @@ test('a failed delivery stays failed while the one that has overtaken it is stil
   expect(await repeated).toBe('poison');
 });
 
+const endWithLaneFull: Script = ({ fx, to }) => {
+  fx.tell(to('group.quitter'), { kind: 'run', key: '', code: "({ fx }) => fx.stop('normal')" });
+  for (const n of [1, 2])
+    fx.deliver(to('group.quitter'), { kind: 'job', key: '', n }, n, { kind: 'done' });
+};
+
+test('failed deliveries that a returned actor has found in its mailbox count as handled', async () => {
+  const system = await startWith();
+  await run(system, 'host', endWithLaneFull);
+  await counted(system, 'host', 'done_no_such_actor', 2);
+  expect(await deliver(system, 3)).toBe('no_such_actor');
+  await revive(system, 'group.quitter');
+  await counted(system, 'group.quitter', 'job', 2);
+  expect(await deliver(system, 4)).toBe('ok');
+  await restartHost(system);
+  const repeated = [];
+  for (const n of [1, 2, 3, 4]) repeated.push(await deliver(system, n));
+  expect(repeated).toEqual(['ok', 'ok', 'poison', 'ok']);
+});
+
 test('two ends of a member do not fail what another has handled between them', async () => {
   const system = await startWith({ pool: POOL });
   const member = await who(system, 'group.quitter', 'a');
