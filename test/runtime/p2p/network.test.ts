@@ -189,8 +189,8 @@ test('a peer that went away and came back is reached again, and the queue stays 
   for (let k = 0; k < 100; k++) first.send('b', new Uint8Array([k]));
   expect(events.filter((e) => e === 'queue-full')).toHaveLength(36);
   await open(b, [a.peer], [], frames);
-  await until(() => frames.length >= 63);
-  expect(frames.at(-1)).toBe('a:1:99');
+  await until(() => frames.at(-1) === 'a:1:99');
+  expect(frames.length).toBeOneOf([63, 64]);
 });
 
 test('a trace context travels beside a frame, and none where there is none', async () => {
