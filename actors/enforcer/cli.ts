@@ -1,13 +1,15 @@
 /** The commands of the enforcer: `panic`, which engages the brake, and `decisions`. */
 import { denialOf, isThere } from '#native/access.ts';
-import { err, ok, type Result } from '#proto/result.ts';
+import { pinFault } from '#native/genesis-file.ts';
+import { err, ok } from '#proto/result.ts';
 import { readArguments, readDuration } from '#runtime/cli/arguments.ts';
 import {
   type CliIo,
   type Command,
   EXIT,
+  misconfigured,
   narrating,
-  type Prepared,
+  type Preparation,
   refuse,
 } from '#runtime/cli/command.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
@@ -36,8 +38,10 @@ const UNREACHED = { panic: null, reached: false } as const;
 
 const configOf = (actor: ActorView): EnforcerConfig => config.parse(actor.config);
 
-/** `start` calls this before anything runs. It returns an error that names the first agent whose backend cannot work. */
-export const prepare = async (topology: TopologyView): Promise<Result<Prepared, string>> => {
+/** `start` calls this before anything runs. It refuses a wrong pin of the genesis, and names the first agent whose backend cannot work. */
+export const prepare = async (topology: TopologyView): Promise<Preparation> => {
+  const fault = topology.genesis.create ? undefined : pinFault(topology.genesis);
+  if (fault !== undefined) return misconfigured(fault);
   for (const actor of actorsOf(topology, 'enforcer')) {
     const settings = configOf(actor);
     const backend = await backendOf(settings, Date.now);

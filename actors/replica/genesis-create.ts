@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { crypto, keyPairIn, readPrivateKey } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';
+import { pinFault } from '#native/genesis-file.ts';
 import { hex } from '#proto/bytes.ts';
 import { CHAIN_ID_CHARACTERS_MAX } from '#proto/consensus/header.ts';
 import type { KeyPair } from '#proto/crypto.ts';
@@ -21,7 +22,7 @@ import {
   pinnedGenesis,
 } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
-import type { Prepared } from '#runtime/cli/command.ts';
+import { misconfigured, type Preparation, type Prepared } from '#runtime/cli/command.ts';
 import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import type { ReplicaConfig } from './config.ts';
 
@@ -157,13 +158,14 @@ const check = (view: TopologyView, file: string, sha256: string): Result<Prepare
 };
 
 /** The hook of `start`. Errors name the file and the remedy. */
-export const prepareGenesis = (view: TopologyView): Result<Prepared, string> => {
+export const prepareGenesis = (view: TopologyView): Preparation => {
   try {
     if (view.genesis.create) return create(view);
     const { file, sha256 } = view.genesis;
     if (!existsSync(file)) return err(`genesis file ${file} does not exist`);
     if (sha256 === '') return err('genesis.sha256 is not set: pin the configuration hash');
-    return check(view, file, sha256);
+    const fault = pinFault(view.genesis);
+    return fault === undefined ? check(view, file, sha256) : misconfigured(fault);
   } catch (error) {
     return err(error instanceof Error ? error.message : String(error));
   }

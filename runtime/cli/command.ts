@@ -53,6 +53,15 @@ export type Prepared = {
   readonly genesis?: { readonly file: string; readonly sha256: string };
 };
 
+/** With `isMisconfigured`, a setting is wrong. The start then exits with `EXIT.configuration`, which systemd does not retry. */
+export type Preparation<T = Prepared> = Result<T, string> & { readonly isMisconfigured?: true };
+
+export const misconfigured = (error: string): Preparation<never> => ({
+  ok: false,
+  error,
+  isMisconfigured: true,
+});
+
 /** The exports of `actors/<actor>/cli.ts`. */
 export type CliModule = {
   readonly commands?: { readonly [name: string]: Command };
@@ -60,7 +69,7 @@ export type CliModule = {
    * Called by `start` before the system starts, once for each module whose actor occurs in the topology;
    * must be idempotent. An error ends the start with its text.
    */
-  readonly prepare?: (topology: TopologyView) => Promise<Result<Prepared, string>>;
+  readonly prepare?: (topology: TopologyView) => Promise<Preparation>;
   /** Records an operator's action on a node of that topology; see runtime/intervention.ts. */
   readonly record?: (topology: TopologyView, what: Intervention) => void;
   /** Implements `replay` for a decision id. `command` supplies the usage text for argument errors. */

@@ -13,6 +13,7 @@ import type { Problem } from '#runtime/topology/problem.ts';
 import { nodesOf, systemSpec } from '#runtime/topology/system-spec.ts';
 import type { Topology } from '#runtime/topology/topology.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
+import type { Preparation } from './command.ts';
 import { codeFolder } from './compiled.ts';
 import { domainModules } from './domain-modules.ts';
 import { recordOf } from './recording.ts';
@@ -32,14 +33,14 @@ type Genesis = { readonly file: string; readonly sha256: string };
 export const prepareActors = async (
   view: TopologyView,
   actorsRoot: URL,
-): Promise<Result<Genesis, string>> => {
+): Promise<Preparation<Genesis>> => {
   const named = new Set(view.actors.map((one) => one.actor));
   let genesis: Genesis = { file: view.genesis.file, sha256: view.genesis.sha256 };
   for (const [name, module] of await domainModules(actorsRoot, (actor) => named.has(actor))) {
     if (!module.ok) return module;
     const prepared = await module.value.prepare?.(view);
     if (prepared === undefined) continue;
-    if (!prepared.ok) return err(`${name}: ${prepared.error}`);
+    if (!prepared.ok) return { ...prepared, error: `${name}: ${prepared.error}` };
     genesis = prepared.value.genesis ?? genesis;
   }
   return ok(genesis);

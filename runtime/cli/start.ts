@@ -224,7 +224,8 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
     if (!genesis.ok) {
       // Ctrl-C may have caused the failure, by ending a program as it was started.
       await pendingSignalsHeard();
-      return ended(failure(io, genesis.error));
+      const code = failure(io, genesis.error);
+      return ended(genesis.isMisconfigured ? EXIT.configuration : code);
     }
     const record = await recordOf(topology.view, actorsRoot);
     letThreadsCollect();

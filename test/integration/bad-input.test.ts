@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { encodeGenesis } from '#proto/genesis.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { calmRun } from '#test/kit/node/calm-run.ts';
 import { FEW_THREADS } from '#test/kit/node/few-threads.ts';
@@ -102,6 +103,23 @@ test('a source that is missing, no capture or no table of flows is refused befor
     expect([done.code, reason.test(done.stderr)], done.stderr).toEqual([78, true]);
   }
 });
+
+test.each(['validator', 'enforcer'])(
+  'a wrong pin of the genesis ends the start of the %s as bad configuration',
+  async (role) => {
+    writeFileSync(at('other-genesis.json'), encodeGenesis(testGenesis()));
+    const sets = [`node.dataDir=${at(role)}`, `genesis.file=${at('other-genesis.json')}`];
+    const done = await cybermesh([
+      'start',
+      path.join(ROOT, `config/${role}.yaml`),
+      ...asOptions(sets),
+    ]);
+    expect([done.code, verdict(done)]).toEqual([
+      78,
+      expect.stringMatching(/other-genesis\.json: .* pinned is 0{64}; correct genesis\.file or/),
+    ]);
+  },
+);
 
 test('of a truncated capture everything before the cut is used, and the place of the cut is told', async () => {
   const { capture, stdout, stderr, expected } = await calmRun();
