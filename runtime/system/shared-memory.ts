@@ -4,7 +4,7 @@ import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { handsBytes } from '#native/lanes/hand.ts';
 import { mappedMemory } from '#native/lanes/mapped-memory.ts';
 import { registerBytes } from '#native/lanes/register.ts';
-import { createArena, HANDLE_INDEX, type SlabArena } from '#native/lanes/slab.ts';
+import { arenaTable, createArena, HANDLE_INDEX, type SlabArena } from '#native/lanes/slab.ts';
 import { wakersBytes } from '#native/lanes/wakers.ts';
 import { openAskBytes } from '../mailbox/asks.ts';
 import { SLAB_DEFAULTS, type SlabSettings } from '../spec.ts';
@@ -28,9 +28,14 @@ export const sharedMemory = (slabs: SlabSettings | undefined, threads: number, a
   arena: arenaFor(slabs, threads, actors),
 });
 
-/** Enough to make V8 collect soon. */
-const STOPPED_BYTES = 64 * 2 ** 20;
+/**
+ * What a stopped system counts without its slabs. V8 marks the program's whole heap after each 64 MiB, so a larger figure would make
+ * every stop pay for that.
+ */
+const STOPPED_BYTES = 8 * 2 ** 20;
 
 /** Without this, V8 leaves the memory of a hundred stopped systems uncollected. */
-export const giveUpShared = ({ openAsks }: ReturnType<typeof sharedMemory>): void =>
-  giveUpMemory(openAsks, STOPPED_BYTES);
+export const giveUpShared = ({ openAsks, arena }: ReturnType<typeof sharedMemory>): void => {
+  const used = arenaTable(arena).generations.filter((one) => one !== 0).length;
+  giveUpMemory(openAsks, STOPPED_BYTES + used * arena.bytes);
+};
