@@ -284,7 +284,7 @@ test.skipIf(!hasPrograms('ovs-vswitchd'))(
     await expect.poll(() => flows.length).toBeGreaterThan(100);
     const counts = flows.map(({ sampling, forward }) => `${forward.packets} of ${sampling}`);
     expect(new Set(counts)).toEqual(new Set(['1 of 16']));
-    expect(said).toContain('an exporter samples one packet of 16: only those are counted');
+    expect(said).toContain('an exporter samples one packet of 16: samples show only floods');
   },
 );
 

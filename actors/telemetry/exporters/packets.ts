@@ -180,7 +180,7 @@ const tell = (record: FlowRecord, domain: Domain, told: Told): void => {
   }
   if (record.sampling > 1 && noteRate(domain, record.sampling, record.lastUs)) {
     const share = `one packet of ${Math.round(record.sampling)}`;
-    told.say(`an exporter samples ${share}: only those are counted`, domain.name);
+    told.say(`an exporter samples ${share}: samples show only floods`, domain.name);
   }
   told.flow(record, domain);
 };

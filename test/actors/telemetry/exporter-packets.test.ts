@@ -63,7 +63,7 @@ test('NetFlow v5: of a sample the packets that were looked at are counted, and i
   const { read, flows, said } = reader();
   read(packet5(HEAD, [FLOW5, FLOW5], 100));
   expect(flows[0]).toMatchObject({ sampling: 100, forward: { packets: 12, bytes: 3_000 } });
-  expect(said).toEqual(['an exporter samples one packet of 100: only those are counted']);
+  expect(said).toEqual(['an exporter samples one packet of 100: samples show only floods']);
 });
 
 test('NetFlow v9: the records of the RFC, read by their template', () => {
