@@ -11,7 +11,7 @@ import { FailedRanges, failedRangesBytes } from './failed-ranges.ts';
  * known.
  */
 const POISON_MAX = 1024;
-/** Array indices of the six counters and of the first poison number. */
+/** Array indices of the seven counters and of the first poison number. */
 const UP_TO = 0;
 const POISONED = 1;
 const ROUTED = 2;
@@ -21,7 +21,9 @@ const HIGHEST = 3;
 const SENT = 4;
 /** The lowest number that may have been in the lane when the receiver ended; 0 once another is sent. Only the sender uses it. */
 const LEFT = 5;
-const FIRST = 6;
+/** The highest number that had failed when a later one was sent. The receiver may handle that one even if it is reported as failed too. */
+const OVERTAKEN = 6;
+const FIRST = 7;
 
 const WORDS = FIRST + POISON_MAX;
 export const confirmationsBytes = 8 * WORDS + failedRangesBytes;
@@ -54,6 +56,8 @@ export class Confirmations {
     this.forgetHandled();
     this.words[LEFT] = 0n;
     this.failed.remove(n);
+    const overtaken = this.failed.highestUpTo(n);
+    if (overtaken > this.words[OVERTAKEN]!) this.words[OVERTAKEN] = BigInt(overtaken);
     if (n > this.words[SENT]!) this.words[SENT] = BigInt(n);
   }
 
@@ -76,7 +80,7 @@ export class Confirmations {
   /** Whether this number has failed and a later one was sent. The receiver would take it for a duplicate. */
   isOvertaken(n: number): boolean {
     this.forgetHandled();
-    return this.failed.has(n) && n <= this.accepted;
+    return this.failed.has(n) && (n <= this.accepted || n <= this.words[OVERTAKEN]!);
   }
 
   /** The highest number that the sender has routed to this receiver as a member of a pool. */

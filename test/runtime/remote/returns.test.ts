@@ -60,6 +60,25 @@ test('deliveries that were open at its end hold up no later ones, and can be sen
   expect([jobs.toSorted(), errors]).toEqual([[1, 2, 7], []]);
 });
 
+test('a failed delivery stays overtaken by one that was handled, but was reported as failed', async () => {
+  const { jobs } = await openPair();
+  const deliver = (n: number): Promise<string> =>
+    outcome('ann', (fx, resume) => fx.deliver(to('bob'), job, n, resume));
+  await endBob();
+  expect(await deliver(1)).toBe('no-such-actor');
+  await reviveBob();
+  suspend('bob');
+  const left = deliver(2);
+  await ask('ann', 'ben');
+  await endBob();
+  expect(await left).toBe('no-such-actor');
+  await reviveBob();
+  await until(() => jobs.includes(2));
+  await nodeOf('ann').end('ann');
+  await nodeOf('ann').revive('ann');
+  expect([await deliver(1), await deliver(2), jobs]).toEqual(['poison', 'ok', [2]]);
+});
+
 test('it may return while its last messages still wait for room', async () => {
   const { notes, errors } = await openPair();
   suspend('ann');
