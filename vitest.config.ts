@@ -15,6 +15,11 @@ const SERVICES = [
   '{kafka-faults,kafka-flows,redis-faults,lifecycle-redis,shared-nonces}',
 ].map((names) => `test/integration/${names}.test.ts`);
 
+/** CPU-bound tests that run generated traffic through detection. They share a worker, so that V8 optimizes that code only once. */
+const DETECTION = ['actors/{ensemble,features,math,ml,rules}', 'bench', 'lab'].map(
+  (folders) => `test/${folders}/**/*.test.ts`,
+);
+
 /** CPU-bound tests that start few threads: single actors, detection, consensus in the simulator, pure functions. */
 const COMPUTING = [
   'actors/!(dashboard)/**/*',
@@ -57,21 +62,19 @@ const COMMON = {
   expect: { poll: { timeout: PATIENCE_MS } },
 } as const;
 
+/** One worker per two cores: each optimizes the same code again, and needs a second core for that and for garbage collection. */
+const CPU_BOUND = {
+  ...COMMON,
+  execArgv: ROOMY_HEAP,
+  maxWorkers: Math.ceil(availableParallelism() / 2),
+} as const;
+
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     projects: [
-      {
-        // One worker per two cores: each optimizes the same code again, and needs a second core for that and for garbage
-        // collection.
-        test: {
-          ...COMMON,
-          name: 'computing',
-          include: COMPUTING,
-          execArgv: ROOMY_HEAP,
-          maxWorkers: Math.ceil(availableParallelism() / 2),
-        },
-      },
+      { test: { ...CPU_BOUND, name: 'detection', include: DETECTION } },
+      { test: { ...CPU_BOUND, name: 'computing', include: COMPUTING, exclude: DETECTION } },
       {
         test: {
           ...COMMON,

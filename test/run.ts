@@ -20,10 +20,14 @@ const BESIDE = [
 ];
 
 /**
- * CPU-bound tests run while the others wait. That takes a second vitest process, because one vitest runs projects with different
- * numbers of workers one after the other.
+ * CPU-bound tests run while the others wait. That takes further vitest processes, because one vitest runs projects with different
+ * numbers of workers one after the other. A single worker for all of them would finish minutes after the others, on one core.
  */
-const SHARDS = [['--project=computing'], ['--project=!computing']];
+const SHARDS = [
+  ['--project=detection'],
+  ['--project=computing'],
+  ['--project=parts', '--project=nodes'],
+];
 
 const args = process.argv.slice(2);
 const first = await runChecks(FIRST);

@@ -22,12 +22,12 @@ import {
   vectorAt,
 } from '#proto/flow-batch.ts';
 import { formatIp } from '#proto/ip.ts';
-import { captureOf, type LabPacket, TCP } from './packet.ts';
+import { captureOf, connectionKey, endOf, type LabPacket, TCP } from './packet.ts';
 
 const MINUTE_US = 60e6;
 
 const keyOf = ({ from, to, fromPort = 0, toPort = 0, protocol }: LabPacket): string =>
-  [`${from}:${fromPort}`, `${to}:${toPort}`].toSorted().join('/') + protocol;
+  connectionKey(protocol, endOf(from, fromPort), endOf(to, toPort));
 
 /** Frames have at least 60 bytes: six more than the headers of a segment without options and payload. */
 const PADDING_BYTES = 6;
