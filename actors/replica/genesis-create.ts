@@ -164,8 +164,9 @@ export const prepareGenesis = (view: TopologyView): Preparation => {
     const { file, sha256 } = view.genesis;
     if (!existsSync(file)) return err(`genesis file ${file} does not exist`);
     if (sha256 === '') return err('genesis.sha256 is not set: pin the configuration hash');
-    const fault = pinFault(view.genesis);
-    return fault === undefined ? check(view, file, sha256) : misconfigured(fault);
+    const checked = check(view, file, sha256);
+    const fault = checked.ok ? undefined : pinFault(view.genesis);
+    return fault === undefined ? checked : misconfigured(fault);
   } catch (error) {
     return err(error instanceof Error ? error.message : String(error));
   }
