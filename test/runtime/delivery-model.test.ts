@@ -6,7 +6,7 @@ import { until } from '#test/kit/actors/system.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { fixture } from './driver.ts';
 import { nodesOf } from './remote/pair.ts';
-import { numbersOf, to, who } from './scripts.ts';
+import { numbersOf, run, scriptedLine, to, who } from './scripts.ts';
 
 const SEED = Number(process.env.FAULT_SEED ?? 1);
 const STEPS = 300;
@@ -16,10 +16,8 @@ const RESTARTS = { intensity: { restarts: 1000, periodS: 1 }, backoff: { firstMs
 type Outcome = { n: number; error?: string; reason?: string };
 type Setting = { durable?: true; isRemote?: true };
 
-const line = (name: string, more: object) => ({
-  ...{ name, actor: 'scripted', module: fixture('witness') },
-  ...more,
-});
+const line = (name: string, more: object) =>
+  scriptedLine(name, { module: fixture('witness'), ...more });
 
 /** `host` is the sender. The receiver returns whenever `crasher` makes their group restart, and `anchor` keeps their thread. */
 const open = async ({ isRemote, ...more }: Setting) => {
@@ -57,13 +55,10 @@ const onHost = async (home: System, body: string): Promise<void> => {
 };
 
 const revive = async (away: System): Promise<void> => {
-  const restarts = () =>
-    away.metrics().actors.find(({ path }) => path === 'group.crasher')!.restarts;
+  const restarts = () => numbersOf(away, 'group.crasher')!.restarts;
   const before = restarts();
-  await away.tell(to('group.crasher'), {
-    kind: 'run',
-    key: '',
-    code: '() => { throw new Error() }',
+  await run(away, 'group.crasher', () => {
+    throw new Error('told to fall');
   });
   await until(
     async () => restarts() > before && (await who(away, 'group.crasher')) === 'group.crasher',

@@ -18,6 +18,8 @@ import {
 import { to } from './obedient.ts';
 
 const job = { kind: 'job', ...bulk(0) };
+const deliver = (n: number): Promise<string> =>
+  outcome('ann', (fx, resume) => fx.deliver(to('bob'), job, n, resume));
 const untilBobIs = (life: string): Promise<unknown> =>
   until(() => nodeOf('ann').register.life(nodeOf('ann').indexOf('bob')) === life);
 const endBob = (): Promise<unknown> =>
@@ -62,8 +64,6 @@ test('deliveries that were open at its end hold up no later ones, and can be sen
 
 test('a failed delivery stays overtaken by one that was handled, but was reported as failed', async () => {
   const { jobs } = await openPair();
-  const deliver = (n: number): Promise<string> =>
-    outcome('ann', (fx, resume) => fx.deliver(to('bob'), job, n, resume));
   await endBob();
   expect(await deliver(1)).toBe('no-such-actor');
   await reviveBob();
@@ -111,8 +111,6 @@ test('deliveries that cross the end of an actor whose node is stopping wait for 
   const { network, begin, meet } = await openPair();
   nodeOf('bob').register.leave(nodeOf('bob').indexOf('bob'));
   suspend('bob');
-  const deliver = (n: number): Promise<string> =>
-    outcome('ann', (fx, resume) => fx.deliver(to('bob'), job, n, resume));
   const first = deliver(1);
   await ask('ann', 'ben');
   // Suspended stand-ins make the second one arrive after the first has failed, and together with the repeats of both.
@@ -163,8 +161,6 @@ test.each([
 ])('an overtaken delivery fails in a later session if its sender %s', async (_, hasLane) => {
   const { network, meet, jobs, errors } = await openPair();
   const away = nodeOf('bob');
-  const deliver = (n: number): Promise<string> =>
-    outcome('ann', (fx, resume) => fx.deliver(to('bob'), job, n, resume));
   if (hasLane) await ask('ann', 'bob');
   away.suspend(away.indexOf('nodes.home'), true); // The end is never reported.
   await away.end('bob');
