@@ -26,7 +26,7 @@ const BESIDE = [
 const SHARDS = [
   ['--project=detection'],
   ['--project=computing'],
-  ['--project=parts', '--project=nodes'],
+  ['--project=!detection', '--project=!computing'],
 ];
 
 const args = process.argv.slice(2);
