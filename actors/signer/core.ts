@@ -284,12 +284,23 @@ const onDetection = (
   fx.io('accept', { detection, epoch, seq, room, sinceMs });
 };
 
-const onLoaded = (
-  state: State,
-  { node, instance, first, waiting, skewMs }: Extract<Self, { readonly kind: 'loaded' }>,
-  fx: Fx,
+type Loaded = Extract<Self, { readonly kind: 'loaded' }>;
+
+/**
+ * The latest time at which an earlier incarnation can have released a detection. One that is still in the outbox may have been sent again
+ * until the end, and the ledger forgets after `ledgerKeepMs`.
+ */
+const lastReleaseMs = (
+  { config }: State,
+  { waiting, publishedMs = 0 }: Loaded,
   atMs: number,
-): void => {
+): number =>
+  waiting.some(({ release }) => release.tsMs > 0)
+    ? atMs
+    : Math.min(atMs, Math.max(publishedMs, atMs - config.ledgerKeepMs));
+
+const onLoaded = (state: State, loaded: Loaded, fx: Fx, atMs: number): void => {
+  const { node, instance, waiting, skewMs } = loaded;
   state.loaded = true;
   state.node = node;
   state.freshMs = freshMsOf(state.config, skewMs);
@@ -297,9 +308,7 @@ const onLoaded = (
   for (const one of waiting) {
     if (!state.entries.has(one.row)) state.entries.set(one.row, entryOf(one));
   }
-  // It is not known what the last incarnation released in its last second, so the limiter assumes
-  // the most.
-  if (!first) exhaust(state.limiter, atMs);
+  exhaust(state.limiter, lastReleaseMs(state, loaded, atMs));
   if (waiting.length > 0)
     fx.log('info', 'resuming with unsent detections', { waiting: waiting.length });
   fx.gauge('outbox', state.entries.size);

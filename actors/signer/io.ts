@@ -88,7 +88,7 @@ export const sign = (
  * The number of this incarnation. When the disk refuses to store it, the store is closed and
  * opening is tried again for as long as it takes.
  */
-const begun = (store: SignerStore): ReturnType<SignerStore['incarnation']> => {
+const begun = (store: SignerStore): number => {
   try {
     return store.transaction(store.incarnation);
   } catch (fault) {
@@ -111,7 +111,7 @@ export const io: Io<SignerConfig, Self, Commands> = (config, port) => {
   const keys = readPrivateKey(join(port.node.dataDir, 'keys', config.key));
   const identity: Identity = { keys, crypto };
   const store = openSignerStore(join(port.dataDir, 'signer.sqlite'));
-  const { instance, first } = begun(store);
+  const instance = begun(store);
   const writes = groupCommit(store, port);
   return {
     commands: {
@@ -120,7 +120,7 @@ export const io: Io<SignerConfig, Self, Commands> = (config, port) => {
           kind: 'loaded',
           node: port.node.name,
           instance,
-          first,
+          publishedMs: store.publishedMs(),
           waiting: store.waiting(),
           skewMs: skewOf(port),
         }),

@@ -18,8 +18,8 @@ export const limiter = (perSecondMax: number): Limiter => ({
 });
 
 /**
- * Assumes that a full second's worth has just been released. Used after a restart, when the last
- * releases are not known.
+ * Assumes that a full second's worth was released at `atMs`. Used after a restart, when the number
+ * of the last releases is not known.
  */
 export const exhaust = (state: Limiter, atMs: number): void => {
   state.times.fill(atMs);

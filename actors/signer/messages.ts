@@ -30,7 +30,8 @@ export type Self =
       readonly kind: 'loaded';
       readonly node: string;
       readonly instance: number;
-      readonly first: boolean;
+      /** When the latest detection in the ledger was published. */
+      readonly publishedMs: number | undefined;
       readonly waiting: readonly Waiting[];
       /** For how long the validators accept a signature, if this node has their genesis. */
       readonly skewMs?: number | undefined;

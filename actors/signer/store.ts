@@ -114,6 +114,9 @@ const ledgerOf = (store: Store) => {
   const known = store.statement<[Uint8Array, number], { at_ms: number }>(
     'SELECT at_ms FROM ledger WHERE content_hash = ? AND at_ms > ?',
   );
+  const latest = store.statement<[], { at_ms: number | null }>(
+    'SELECT max(at_ms) AS at_ms FROM ledger',
+  );
   const forget = store.statement('DELETE FROM ledger WHERE at_ms <= ?');
   const shorten = store.statement(
     `DELETE FROM ledger WHERE content_hash IN
@@ -122,6 +125,8 @@ const ledgerOf = (store: Store) => {
   return {
     isPublished: (contentHash: Uint8Array, sinceMs: number): boolean =>
       known.get(contentHash, sinceMs) !== undefined,
+    /** When the latest detection that the ledger remembers was published. */
+    publishedMs: (): number | undefined => latest.get()!.at_ms ?? undefined,
     /** The detection is on the bus: moves it from the outbox to the ledger. */
     published: (row: number, atMs: number) => {
       remember.run(atMs, row);
@@ -139,10 +144,7 @@ const ledgerOf = (store: Store) => {
  * A number that sets the nonces of this incarnation apart. It is random, because the key may be
  * older than this folder, and a copy of the folder may run on another machine.
  */
-const nextIncarnation = (store: Store): { readonly instance: number; readonly first: boolean } => {
-  const before = store
-    .statement<[], { instance: number }>('SELECT instance FROM incarnation')
-    .get();
+const nextIncarnation = (store: Store): number => {
   const instance = randomInt(INSTANCES);
   store
     .statement(
@@ -150,7 +152,7 @@ const nextIncarnation = (store: Store): { readonly instance: number; readonly fi
          ON CONFLICT (one) DO UPDATE SET instance = excluded.instance`,
     )
     .run(instance);
-  return { instance, first: before === undefined };
+  return instance;
 };
 
 export type SignerStore = ReturnType<typeof openSignerStore>;

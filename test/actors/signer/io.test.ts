@@ -55,7 +55,7 @@ test('detections that arrive together are accepted in their order and wait after
   await again.commands.load({});
   const [loaded] = second.delivered;
   if (loaded?.kind !== 'loaded') throw new Error(`got ${loaded?.kind}`);
-  expect(loaded.first).toBe(false);
+  expect(loaded.publishedMs).toBeUndefined();
   expect(loaded.waiting.map(({ seq }) => seq)).toEqual([1, 2, 3]);
   await again.close?.();
 });

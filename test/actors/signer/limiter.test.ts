@@ -38,7 +38,7 @@ test('a hundred may go at once, the next one a second later', () => {
   expect(times[100]! - times[0]!).toBe(SECOND_MS);
 });
 
-test('after a restart the first release waits a second', () => {
+test('an exhausted limiter waits a second', () => {
   const state = limiter(2);
   exhaust(state, 5_000);
   expect(take(state, 5_000)).toBe(SECOND_MS);

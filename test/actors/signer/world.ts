@@ -72,7 +72,7 @@ export const world = (options: {
 }): World => {
   const { file, bus = [], mood = () => 'ok', stepsMax = Number.POSITIVE_INFINITY } = options;
   const store = openSignerStore(file);
-  const { instance, first } = store.transaction(store.incarnation);
+  const instance = store.transaction(store.incarnation);
   const fx = recorder<Self, Commands>();
   const told: Recorded[] = [];
   let events: Event[] = [];
@@ -93,7 +93,7 @@ export const world = (options: {
           kind: 'loaded',
           node: 'north',
           instance,
-          first,
+          publishedMs: store.publishedMs(),
           waiting: store.waiting(),
           skewMs: options.skewMs,
         });
