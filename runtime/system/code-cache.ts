@@ -11,7 +11,7 @@ import { makeFolder } from '#native/folders.ts';
 import { importable } from '../own-modules.ts';
 import { packageVersion } from '../package-version.ts';
 import { onPosts } from '../thread/posts.ts';
-import type { Sending } from './thread.ts';
+import type { DeclaredSends } from './thread.ts';
 import { type Boot, bootThread } from './threads.ts';
 
 /** The longest wait for the cache to fill. Without the cache, a start is only slower. */
@@ -50,7 +50,7 @@ export const fillCodeCache = async (
   modules: readonly string[],
   memoryMb: number | undefined,
   asked?: Boot['asked'],
-): Promise<readonly Sending[] | undefined> => {
+): Promise<DeclaredSends | undefined> => {
   if (folder === undefined || process.env.NODE_DISABLE_COMPILE_CACHE) return undefined;
   const version = packageVersion();
   const marks = modules.map((module) => join(folderOf(folder), markOf(version, module)));
@@ -75,5 +75,5 @@ export const fillCodeCache = async (
   } catch {
     // The markers cannot be written. The next start tries again.
   }
-  return answer as readonly Sending[] | undefined;
+  return answer as DeclaredSends | undefined;
 };

@@ -20,6 +20,8 @@ export type Member = {
   layouts?: string;
   /** The name of its module's own address, which is reported with the layouts. */
   address?: string;
+  /** The names of the settings that its `sends` reads, which are reported with the layouts. */
+  sendsBy?: readonly string[];
 };
 
 /** Events and answers use different ports, so the report of an actor's end can arrive after it has been closed and started again. */

@@ -139,7 +139,7 @@ export class Population {
     const known = knownSendings(codeCache, build ?? buildOf(modules), this.members);
     if (compiled !== undefined) known.keep(compiled);
     // Other nodes need the protocols of all local actors, so all modules have to be loaded.
-    const sendings = nodes === undefined ? (compiled ?? known.read()) : undefined;
+    const sendings = nodes === undefined ? (compiled?.sendings ?? known.read()) : undefined;
     if (sendings !== undefined) return this.lay(sendings);
     const threads = Array.from({ length: this.census.threadCount }, (_, k) => this.spawn(k));
     const names = (t: Thread): string =>
@@ -148,8 +148,8 @@ export class Population {
       threads.map((t) => whileAlive(t, t.control.load(), `loading ${names(t)}`)),
     );
     this.lay(told.flat());
-    known.keep(told.flat());
     await Promise.all(threads.map((t) => whileAlive(t, this.introduce(t), 'lanes')));
+    known.keep({ sendings: told.flat(), sendsBy: this.members.map((m) => m.sendsBy ?? []) });
     await Promise.all(threads.flatMap((t) => this.reach(t)));
   }
 
@@ -167,10 +167,9 @@ export class Population {
 
   private async ask(thread: Thread, members: readonly Member[]): Promise<void> {
     const protocols = await thread.control.protocols(members.map((m) => m.place.index));
-    for (const [k, { index, address, declaration, layouts }] of protocols.entries()) {
+    for (const [k, { index, declaration, ...reported }] of protocols.entries()) {
       this.protocols.set(index, declaration);
-      members[k]!.layouts = layouts;
-      members[k]!.address = address;
+      Object.assign(members[k]!, reported);
     }
   }
 

@@ -19,6 +19,25 @@ const isService = (to: Address | ServiceKey): to is ServiceKey => 'service' in t
 const sendsOf = ({ sends }: Actor, config: unknown): Sends =>
   typeof sends === 'function' ? sends(config) : sends;
 
+/** Finds out which settings `sends` reads, by calling it with a copy whose properties record their use. */
+export const settingsReadBy = ({ sends }: Actor, config: unknown): readonly string[] => {
+  if (typeof sends !== 'function' || typeof config !== 'object' || config === null) return [];
+  const entries = Object.entries(config);
+  // A copy cannot stand in for an array, a map or an instance of a class.
+  if (Object.getPrototypeOf(config) !== Object.prototype) return entries.map(([name]) => name);
+  const read = new Set<string>();
+  const watched = {};
+  for (const [name, value] of entries) {
+    const get = (): unknown => {
+      read.add(name);
+      return value;
+    };
+    Object.defineProperty(watched, name, { get, enumerable: true });
+  }
+  sends(watched);
+  return [...read];
+};
+
 /** The names of the services that the actor uses and offers. */
 export const servicesOf = (
   actor: Actor,

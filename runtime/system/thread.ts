@@ -67,6 +67,14 @@ export type Protocol = {
   readonly declaration: Declaration;
   /** See `layoutsOf` (sendings.ts). */
   readonly layouts: string;
+  /** The names of the settings that its `sends` reads. */
+  readonly sendsBy: readonly string[];
+};
+
+/** The sendings of all actors of a tree, and for each actor the names of the settings from which they were computed. */
+export type DeclaredSends = {
+  readonly sendings: readonly Sending[];
+  readonly sendsBy: readonly (readonly string[])[];
 };
 
 /** Four random 32-bit words. */

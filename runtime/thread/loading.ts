@@ -4,7 +4,7 @@ import type { Actor } from '../actor.ts';
 import { type MetricsWriter, storedName, writeMetrics } from '../metrics/metrics.ts';
 import { placed } from '../own-place.ts';
 import { type ActorPlace, ownPlaceOf } from '../system/directory.ts';
-import { layoutsOf, sendingsOf } from '../system/sendings.ts';
+import { layoutsOf, sendingsOf, settingsReadBy } from '../system/sendings.ts';
 import type { Protocol, Resident, Sending } from '../system/thread.ts';
 import { defaultOf, explained } from './importing.ts';
 import { withDeadline } from './port.ts';
@@ -92,6 +92,7 @@ export const protocolOf = ({ resident, actor }: Loaded): Protocol => ({
   address: actor.self.name,
   declaration: actor.self.declaration,
   layouts: layoutsOf(actor, resident.config),
+  sendsBy: settingsReadBy(actor, resident.config),
 });
 
 /** The sendings that the loaded actors declare. */

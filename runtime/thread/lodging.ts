@@ -6,9 +6,9 @@ import { flushCompileCache } from 'node:module';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { type Endpoint, expose, wrap } from 'comlink';
 import { endpoint } from '../control/endpoint.ts';
-import type { MainControl, ThreadSetup } from '../system/thread.ts';
+import type { DeclaredSends, MainControl, ThreadSetup } from '../system/thread.ts';
 import type { Boot } from '../system/threads.ts';
-import { loadAll, preload, sendingsOfAll } from './loading.ts';
+import { loadAll, preload, protocolOf, sendingsOfAll } from './loading.ts';
 import { outputFlusher } from './output.ts';
 import { marked } from './posts.ts';
 import { serveProgramPort } from './program-port.ts';
@@ -38,7 +38,11 @@ if (rehearses) await (await import('./rehearsal.ts')).rehearse();
 if (rehearses || modules.length > 0) {
   const loaded = asked && (await loadAll(asked.residents, asked.places));
   flushCompileCache();
-  parentPort!.postMessage(marked(loaded && sendingsOfAll(loaded, asked!.places)));
+  const declared: DeclaredSends | undefined = loaded && {
+    sendings: sendingsOfAll(loaded, asked!.places),
+    sendsBy: loaded.map((one) => protocolOf(one).sendsBy),
+  };
+  parentPort!.postMessage(marked(declared));
 }
 
 keepCollecting();

@@ -46,7 +46,7 @@ export default defineActor({ self: address('${name}', { hello: {} }), core, send
   return pathToFileURL(file);
 };
 
-const open = (config: { readonly greets: boolean }): RuntimeEvent[] => {
+const open = (config: { readonly greets?: boolean; readonly port?: number }): RuntimeEvent[] => {
   const events: RuntimeEvent[] = [];
   const children = [
     actor('early', moduleOf('early', 'late'), { config }),
@@ -90,3 +90,22 @@ test('other settings may send elsewhere: the actors are asked again, and one fil
   const kept = readdirSync(path.join(folder, 'cache')).filter((name) => /^sendings-/.test(name));
   expect(kept).toHaveLength(1);
 });
+
+test.each(['the compiler', 'their own threads'])(
+  'a setting that `sends` does not read makes nobody wait, when the actors were last asked on %s',
+  async (askedOn) => {
+    go();
+    // Without `greets` at first, so that the next start has to notice a setting that was absent.
+    const earlier = askedOn === 'the compiler' ? [] : [{ port: 1 }];
+    for (const config of [...earlier, { greets: true, port: 1 }]) {
+      open(config);
+      await system!.whenStarted;
+      await system!.stop();
+    }
+    rmSync(path.join(folder, 'go'));
+    const events = open({ greets: true, port: 2 });
+    await until(() => events.some((event) => event.kind === 'started' && event.path === 'early'));
+    go();
+    await until(() => heard().every((kind) => kind === 'hello'));
+  },
+);
