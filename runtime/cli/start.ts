@@ -169,7 +169,13 @@ const finish = async (
     display.say({ level: 'info', actor: 'runtime', text, fields: {} });
   display.stopping(end.text);
   const stopped = await system.stop();
-  const late = stopped.late.length === 0 ? '' : `; late: ${stopped.late.join(', ')}`;
+  const hadStarted = await system.whenStarted.then(
+    () => true,
+    () => false,
+  );
+  // A stop during the start is much shorter, so that actors miss its end through no fault of theirs.
+  const why = hadStarted ? 'late' : 'the node was still starting, so it did not wait for';
+  const late = stopped.late.length === 0 ? '' : `; ${why}: ${stopped.late.join(', ')}`;
   say(`stopped in ${Math.round(stopped.elapsedMs)} ms${late}`);
   await display.close();
   if (isLive(io)) io.out(`stopped: ${end.text}${late}`);

@@ -190,7 +190,9 @@ const drainAll = async (
     const stepMs = course.late.size === 0 ? budgetOf(member) * STEP_PART : 0;
     // In a concurrent group, the thread may be busy with the drains of siblings.
     const busyMs = slotsOf(root, member).length > 0 ? budgetOf(member) : stepMs;
-    const inTime = await drainOne(population, member, mayMs(), on.ended, busyMs);
+    // An actor that has not started, or has ended, has nothing to finish and needs no time.
+    const inTime =
+      member.state !== 'running' || (await drainOne(population, member, mayMs(), on.ended, busyMs));
     if (course.stoppedBefore.has(member)) return;
     if (member.state === 'stopped' && inTime) course.order.push(member.place.path);
     if (!inTime && budgetOf(member) > 0) course.late.add(member.place.path);

@@ -4,7 +4,14 @@ import type { Member } from '#runtime/system/member.ts';
 import type { Population } from '#runtime/system/population.ts';
 import { STOP_MS, shutDown } from '#runtime/system/shutdown.ts';
 
-type Busy = { path: string; stepMs: number; drainMs: number; shutdownMs: number; phase?: string };
+type Busy = {
+  path: string;
+  stepMs: number;
+  drainMs: number;
+  shutdownMs: number;
+  phase?: string;
+  state?: string;
+};
 
 /** Shuts down actors that begin their drain when their step ends. The phase `sinks` has one second of its own. */
 const shutDownBusy = async (flowsMs: number, actors: readonly Busy[]) => {
@@ -13,7 +20,7 @@ const shutDownBusy = async (flowsMs: number, actors: readonly Busy[]) => {
   const after = (ms: number) => new Promise((done) => setTimeout(done, ms, true));
   const members = actors.map((spec, index) => ({
     place: { path: spec.path, index },
-    state: 'running',
+    state: spec.state ?? 'running',
     spec,
   }));
   const control = { drain: (index: number) => after(actors[index]!.stepMs), close: async () => {} };
@@ -57,6 +64,15 @@ test('a long step and its drain together leave the next phase its time', async (
     { path: 'sink', stepMs: 0, drainMs: 500, shutdownMs: 5000, phase: 'sinks' },
   ]);
   expect(late).toEqual(['busy']);
+});
+
+test('an actor that does not run is not late when the time is up', async () => {
+  const idle = ['starting', 'stopped', 'failed', 'running'];
+  const { late } = await shutDownBusy(
+    0,
+    idle.map((state) => ({ path: state, state, stepMs: 0, drainMs: 0, shutdownMs: 5000 })),
+  );
+  expect(late).toEqual(['running']);
 });
 
 test('of several actors that hang, only the first is waited for longer than a second', async () => {
