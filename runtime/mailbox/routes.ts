@@ -149,15 +149,26 @@ export class Routes {
 
   /** Returns the route to the keeper of the address's durable mailbox, or undefined if there is none or this actor is the keeper. */
   keeperOf(address: Address): Route | undefined {
-    const { target, pool } = this.to(address);
-    const path = this.places[pool?.members[0]?.target ?? target]?.keeper;
-    if (path === undefined || path === this.path) return undefined;
-    if (this.places[target]?.pool !== undefined) {
+    const route = this.to(address);
+    const keeper = this.keeperBehind(route);
+    if (keeper !== undefined && this.places[route.target]?.pool !== undefined) {
       throw new TypeError(
         `${address.name}: a durable pool takes deliveries by its own address only`,
       );
     }
-    const { declaration } = address;
+    return keeper;
+  }
+
+  /** The actors to which a delivery to this address may be written. */
+  receiversOf(address: Address): readonly Route[] {
+    const route = this.to(address);
+    const keeper = this.keeperBehind(route);
+    return keeper === undefined ? (route.pool?.members ?? [route]) : [keeper];
+  }
+
+  private keeperBehind({ target, pool, declaration }: Route): Route | undefined {
+    const path = this.places[pool?.members[0]?.target ?? target]?.keeper;
+    if (path === undefined || path === this.path) return undefined;
     return this.to({ name: KEEPER, branch: `.${path}`, declaration });
   }
 

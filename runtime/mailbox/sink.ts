@@ -137,7 +137,7 @@ export class Sink {
     }
     const one = route.pool === undefined ? route : route.pool.receiverOf(message, n);
     const { deliveries } = this.mailbox;
-    if (one?.lane !== undefined) deliveries.missed?.resolve(to, route.pool?.members ?? [one]);
+    if (one?.lane !== undefined) deliveries.missed?.resolve(route, this.routes);
     const isSent = deliveries.deliver(one ?? route, to, message, n, resume);
     if (route.pool === undefined) return;
     one?.confirmed?.routed(n);

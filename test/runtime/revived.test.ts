@@ -145,6 +145,19 @@ test.each([
   expect([await send(1), await send(2), await send(3)]).toEqual(['poison', 'ok', 'ok']);
 });
 
+test.each([
+  ['late', 'late.late-1'],
+  ['late.late-1', 'late'],
+])('nor does one to %s, if that actor is then reached as %s', async (missed, reached) => {
+  const system = await startWith();
+  expect(await deliver(system, 1, 'a', missed)).toBe('no_such_actor');
+  const { actor: _name, ...child } = scriptedLine('late', { pool: { ...POOL, size: 1 } });
+  expect((await system.start(scripted, child)).ok).toBe(true);
+  expect(await deliver(system, 2, 'a', reached)).toBe('ok');
+  await restartHost(system);
+  expect(await deliver(system, 1, 'a', missed)).toBe('poison');
+});
+
 test('neither does one to a pool whose members had all ended', async () => {
   const system = await startWith({ pool: POOL });
   const member = await who(system, 'group.quitter', 'a');
