@@ -1,9 +1,11 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { detection } from './incidents.ts';
 import { messageOf, type Published, storeFile, world } from './world.ts';
 
 const START_MS = 1_800_000_000_000;
+const seed = 20_270_104;
 const settings = { perSecondMax: 2, gatherMs: 0 };
 const timesOf = (bus: readonly Published[]): number[] =>
   bus.filter(({ topic }) => topic === TOPICS.anomalies).map(({ atMs }) => atMs - START_MS);
@@ -65,4 +67,23 @@ test('a clock that was set back during the restart costs one second', () => {
     { fromMs: 0, count: 1, forMs: 3000 },
   ]);
   expect(times).toEqual([3_600_000, 1000]);
+});
+
+test(`no second sees more than the limit, whenever the signer is restarted (seed ${seed})`, () => {
+  const time = fc.oneof(fc.nat(5), fc.nat(1500));
+  const life = fc.record({ pauseMs: time, count: fc.nat(4), forMs: time });
+  fc.assert(
+    fc.property(fc.array(life, { minLength: 2, maxLength: 6 }), (drawn) => {
+      let endMs = 0;
+      const lives = drawn.map(({ pauseMs, count, forMs }) => {
+        endMs += pauseMs + forMs;
+        return { fromMs: endMs - forMs, count, forMs };
+      });
+      const times = published(lives);
+      for (const [k, atMs] of times.slice(settings.perSecondMax).entries()) {
+        expect(atMs - times[k]!).toBeGreaterThanOrEqual(1000);
+      }
+    }),
+    { seed, numRuns: 40 },
+  );
 });
