@@ -67,7 +67,7 @@ export type Protocol = {
   readonly declaration: Declaration;
   /** See `layoutsOf` (sendings.ts). */
   readonly layouts: string;
-  /** The names of the settings that its `sends` reads. */
+  /** The names of the settings that its `sends` reads. Empty for raw settings, all of which count (known-sendings.ts). */
   readonly sendsBy: readonly string[];
 };
 

@@ -92,7 +92,7 @@ export const protocolOf = ({ resident, actor }: Loaded): Protocol => ({
   address: actor.self.name,
   declaration: actor.self.declaration,
   layouts: layoutsOf(actor, resident.config),
-  sendsBy: settingsReadBy(actor, resident.config),
+  sendsBy: resident.rawConfig ? [] : settingsReadBy(actor, resident.config),
 });
 
 /** The sendings that the loaded actors declare. */
