@@ -4,7 +4,7 @@
  * that is new enough, else in the Node 24 that `npm ci` installed. What it runs is the bundle of the sources (bundle/), which
  * it has made before a node starts; without one it runs the sources. A published package has the bundle only.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
@@ -25,21 +25,37 @@ const [pinned] = ['node_modules/.bin/node', '../.bin/node']
 
 /** Commands that start threads by the dozen: with a bundle each costs a fraction. Others are over before one is made. */
 const STARTS = ['start', 'cluster'];
+const DOT_MS = 500;
 
-const bundle = () => {
+/** Shows on a terminal, where somebody is waiting, that the work goes on. Returns the function that ends the display. */
+const showPreparing = () => {
+  if (!process.stderr.isTTY) return () => {};
+  // A terminal that has hung up refuses every write, which must not end a node that was started in the background.
+  process.stderr.on('error', () => {});
+  process.stderr.write('preparing the first start of these sources ...');
+  const dots = setInterval(() => process.stderr.write('.'), DOT_MS);
+  return () => {
+    clearInterval(dots);
+    process.stderr.write('\n');
+  };
+};
+
+const bundle = async () => {
   const found = madeBundle(root);
   const isWorthIt = STARTS.includes(process.argv[2]) && process.env.CYBERMESH_BUNDLE !== 'off';
   if (found !== undefined || !isWorthIt || !existsSync(`${root}node_modules/rolldown`))
     return found;
-  // On a terminal somebody waits for it; elsewhere it is nobody's concern.
-  if (process.stderr.isTTY) console.error('preparing the first start of these sources ...');
-  spawnSync(process.execPath, [`${root}runtime/bundle/make.ts`], { stdio: 'ignore' });
+  const end = showPreparing();
+  const maker = spawn(process.execPath, [`${root}runtime/bundle/make.ts`], { stdio: 'ignore' });
+  // If it fails, the node runs from the sources, which is only slower.
+  await new Promise((resolve) => maker.on('exit', resolve).on('error', resolve));
+  end();
   return madeBundle(root);
 };
 
-const main = () => {
+const main = async () => {
   if (!existsSync(`${root}runtime/main.ts`)) return `${root}dist/runtime.main.mjs`;
-  const folder = bundle();
+  const folder = await bundle();
   return folder === undefined ? `${root}runtime/main.ts` : `${folder}runtime.main.mjs`;
 };
 
@@ -89,7 +105,7 @@ if (isRecent) {
   // The channel to a parent, such as a process manager, would not survive.
   if (needsFlag && !process.connected)
     process.execve(process.execPath, [process.execPath, ...again], process.env);
-  await import(pathToFileURL(main()).href);
+  await import(pathToFileURL(await main()).href);
 } else if (process.env.PINNED_NODE === pinned) {
   console.error(
     `${pinned} is Node ${process.versions.node}; 24.12 or newer is needed. Run "npm ci".`,

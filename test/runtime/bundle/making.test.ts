@@ -84,12 +84,23 @@ test('commands run it until a source is written, or they are told not to', async
   expect(existsSync(folder)).toBe(true);
 });
 
-test('on a terminal a start says that it makes one', async () => {
+test('on a terminal a start says that it makes one, and shows that this goes on', async () => {
+  const [hold, go] = [path.join(made.path, 'hold.mjs'), path.join(made.path, 'go')];
+  writeFileSync(
+    hold,
+    `import { existsSync } from 'node:fs';
+while (process.argv[1].endsWith('make.ts') && !existsSync(${JSON.stringify(go)})) {
+  await new Promise((resolve) => setTimeout(resolve, 10));
+}`,
+  );
   const words = `'${NODE}' '${root}runtime/index.js' start nothing.yaml`;
-  const told = async (): Promise<string> =>
-    (await launch('script', ['-qfec', words, '/dev/null'], { env }).done).stdout;
-  expect(await told()).toMatch(/^preparing the first start[\s\S]*nothing\.yaml/);
-  expect(await told()).toMatch(/^(?!preparing)[\s\S]*nothing\.yaml/);
+  const start = (more = {}) =>
+    launch('script', ['-qfec', words, '/dev/null'], { env: { ...env, ...more } });
+  const first = start({ NODE_OPTIONS: `--import=${hold}` });
+  await first.saw(/^preparing the first start of these sources \.{5}/);
+  writeFileSync(go, '');
+  expect((await first.done).stdout).toMatch(/\.\r\n[\s\S]*nothing\.yaml/);
+  expect((await start().done).stdout).toMatch(/^(?!preparing)[\s\S]*nothing\.yaml/);
 });
 
 test('one with an empty or a missing file, as after a power cut or a cleanup, is not run', async () => {
