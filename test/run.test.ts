@@ -1,9 +1,10 @@
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
 import { afterAll, expect, test, vi } from 'vitest';
+import { isAlive } from '#test/kit/machine/small-process.ts';
 import {
-  killNodes,
+  killLaunched,
   LAUNCHER,
   launch,
   NODE,
@@ -40,6 +41,9 @@ test('a file that fails beside others runs again alone; one that passes then is 
     '1 of 3 files passed only alone',
     '4 passed, 1 failed, 1 skipped',
   ]);
+  // The failing test launched a process in each of its two runs.
+  const left = readFileSync(path.join(folder.path, 'left'), 'utf8').trimEnd().split('\n');
+  expect(left.map(Number).map(isAlive)).toEqual([false, false]);
 });
 
 test('a node that a test has left is killed, and its last words can still be shown', async () => {
@@ -48,7 +52,7 @@ test('a node that a test has left is killed, and its last words can still be sho
     input: true,
   });
   await node.saw(/last words/);
-  await killNodes();
+  await killLaunched();
   expect(logs()).toEqual(['The log of "start" (SIGKILL) ends with:\nlast words\n']);
 });
 

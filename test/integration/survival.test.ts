@@ -23,7 +23,12 @@ import {
   topicOf,
 } from '#test/kit/node/fates.ts';
 import { giveDatabase } from '#test/kit/node/new-database.ts';
-import { killNodes, lastWords, type Running, temporaryFolder } from '#test/kit/node/processes.ts';
+import {
+  killLaunched,
+  lastWords,
+  type Running,
+  temporaryFolder,
+} from '#test/kit/node/processes.ts';
 import { VALIDATORS } from '#test/kit/node/validators.ts';
 import { AT_FULL_SPEED, nodeStarter, type Pace, type Start } from '#test/kit/node/whole-node.ts';
 import { random } from '#test/kit/simulator/random.ts';
@@ -117,7 +122,7 @@ describe.each(SEEDS)('a node in trouble, seed %i', (seed) => {
   });
   afterEach(async () => {
     // A node that a failed test has left would hold the data folder against the next test, and keep the disk mounted.
-    await killNodes();
+    await killLaunched();
     disk?.free();
   });
   afterAll(() => place.remove());

@@ -82,11 +82,11 @@ export const watchNodes = (): (() => readonly string[]) => {
       });
 };
 
-/** Kills every CyberMesh process that still runs, and waits for its end. */
-export const killNodes = async (): Promise<void> => {
-  const nodes = [...running].filter(isCybermesh);
-  for (const one of nodes) one.signal('SIGKILL');
-  await Promise.allSettled(nodes.map(({ done }) => done));
+/** Kills every launched process that still runs, and waits for its end. */
+export const killLaunched = async (): Promise<void> => {
+  const left = [...running];
+  for (const one of left) one.signal('SIGKILL');
+  await Promise.allSettled(left.map(({ done }) => done));
 };
 
 /** Builds `saw`, which waits for a pattern in the output. `watchers` are called whenever the output grows. */

@@ -7,7 +7,7 @@ import { setFlagsFromString } from 'node:v8';
 import fc from 'fast-check';
 import { afterAll, beforeEach, expect } from 'vitest';
 import { findOwnModules } from '#runtime/own-modules.ts';
-import { killNodes, watchNodes } from '../node/processes.ts';
+import { killLaunched, watchNodes } from '../node/processes.ts';
 import { COSTS_FILE, noteCost, spentS } from './processor-time.ts';
 import { takeFolder } from './temporary.ts';
 
@@ -24,9 +24,9 @@ beforeEach(({ onTestFailed }) => {
     for (const log of logs()) console.error(log);
   });
 });
-// Tests in a file may share a node, so kill nodes only at the end. One left by a failed test would slow all later files and
-// outlive a killed worker.
-afterAll(killNodes);
+// Tests in a file may share a node or a server, so kill them only at the end. One left by a failed test would slow all later
+// files and outlive the run, because Vitest ends its workers with a signal.
+afterAll(killLaunched);
 afterAll(() => {
   // The embedded database turns these off. While any flag differs, V8 rejects Node's built-in code cache in every new thread.
   setFlagsFromString('--wasm-tier-up --wasm-dynamic-tiering');
