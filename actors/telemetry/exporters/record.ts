@@ -149,7 +149,7 @@ const isWithin = (value: number, max: number): boolean => !(value > max);
  */
 export const recordOf = (said: Said, untilUs: number): FlowRecord | undefined => {
   const { firstUs, lastUs, protocol, sourcePort, destinationPort, forward, backward } = said;
-  if (!(firstUs > 0 && firstUs <= lastUs && lastUs <= untilUs)) return undefined;
+  if (!(firstUs >= 1 && firstUs <= lastUs && lastUs <= untilUs)) return undefined;
   // A log has no export time to limit a damaged duration, and an infinite end could not be saved in its position.
   if (lastUs > Number.MAX_SAFE_INTEGER) return undefined;
   if (!(protocol >= 0 && protocol <= 255)) return undefined;

@@ -75,6 +75,7 @@ test.each([
   ['packetDeltaCount', goflowRecord(0, { packets: 0 })],
   ['clock of "192.0.2.1"', goflowRecord(0, { time_flow_end_ns: (T + 3_600) * 1e9 })],
   ['such times', goflowRecord(3e9)],
+  ['such times', goflowRecord(0, { time_flow_start_ns: 400 })],
   ['-format bin', goflowRecord(0, { proto: 'CHAOS' })],
   ['no protobuf', BINARY.subarray(0, -1)],
 ])('a refusal says "%s"', (words, record) => {
