@@ -326,11 +326,14 @@ export const whileAlive = async <T>(
   what: string,
   deadlineMs = LOAD_DEADLINE_MS,
 ): Promise<T> => {
-  const waitedMs = thread.waitedMs();
-  let [lookedMs, lastedMs] = [performance.now(), 0];
+  // The time counts from the first look. Nearly all calls are answered before it, and `waitedMs` reads a file.
+  let waitedMs: number | undefined;
+  let lookedMs: number | undefined;
+  let lastedMs = 0;
   const isLate = (): boolean => {
     const nowMs = performance.now();
-    lastedMs += Math.min(nowMs - lookedMs, GAP_MS_MAX);
+    waitedMs ??= thread.waitedMs();
+    lastedMs += Math.min(nowMs - (lookedMs ?? nowMs), GAP_MS_MAX);
     lookedMs = nowMs;
     return lastedMs > deadlineMs && lastedMs - (thread.waitedMs() - waitedMs) > deadlineMs;
   };

@@ -19,6 +19,25 @@ test('a thread that has processors and does not answer in time is named', async 
   await told;
 });
 
+test('a prompt answer needs no statistics of the kernel, which are costly to read', async () => {
+  const thread = { alive: () => true, cause: () => '', waitedMs: vi.fn(() => 0) };
+  expect(await whileAlive(thread, Promise.resolve('loaded'), 'loading a')).toBe('loaded');
+  expect(thread.waitedMs).not.toHaveBeenCalled();
+});
+
+test('a wait for a processor before the first look does not count either', async () => {
+  const thread = { alive: () => true, cause: () => '', waitedMs: vi.fn(() => 0) };
+  const work = Promise.withResolvers();
+  const waiting = whileAlive(thread, work.promise, 'closing a', 100);
+  // This thread has had no processor for 900 ms either.
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 900);
+  thread.waitedMs.mockReturnValue(900);
+  await vi.advanceTimersByTimeAsync(40);
+  clock.mockRestore();
+  work.resolve('closed');
+  expect(await waiting).toBe('closed');
+});
+
 test('a pause of the whole process does not count', async () => {
   const thread = { alive: () => true, cause: () => '', waitedMs: () => 0 };
   const work = Promise.withResolvers();
