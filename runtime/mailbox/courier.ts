@@ -3,15 +3,16 @@
  * question, which it answers with the outcome.
  */
 import { optional, question, str } from '#native/lanes/fields.ts';
-import type { Actor, Address, Core, DeliveryOutcome, ReplyTo } from '../actor.ts';
+import type { Actor, Core, DeliveryOutcome, ReplyTo } from '../actor.ts';
 import type { DeliveryFailure } from '../outcomes.ts';
 import type { Message } from './message.ts';
+import { type PackedAddress, unpackAddress } from './packed-address.ts';
 import { COURIER } from './program-questions.ts';
 
 /** Its fields need no layout, because the program's questions arrive as clones. */
 export type Parcel = {
   readonly kind: 'parcel';
-  readonly to: Address;
+  readonly to: PackedAddress;
   readonly message: Message;
   readonly n: number;
   /** The number of the parcel that this incarnation must have taken first, or 0. */
@@ -38,8 +39,9 @@ const core: Core<object, { last: number }, Self> = {
     // An acknowledgement covers all lower numbers, so it would also cover a parcel that was lost in a restart of this actor.
     if (given.after > state.last) return fx.reply(replyTo, { end: 'early' });
     state.last = given.n;
+    const to = unpackAddress(given.to);
     try {
-      fx.deliver(given.to, given.message as never, given.n, { kind: 'ended', replyTo });
+      fx.deliver(to, given.message as never, given.n, { kind: 'ended', replyTo });
     } catch (error) {
       const end = error instanceof RangeError ? 'misfit' : 'misuse';
       fx.reply(replyTo, { end, text: (error as Error).message });

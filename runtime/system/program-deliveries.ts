@@ -15,6 +15,7 @@ import type { Parcel, Report } from '../mailbox/courier.ts';
 import { GAP_MAX, UNCONFIRMED_MAX } from '../mailbox/deliveries.ts';
 import type { Message } from '../mailbox/message.ts';
 import { messageSize } from '../mailbox/message-size.ts';
+import { type PackedAddress, packAddress } from '../mailbox/packed-address.ts';
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import type { SystemDeliveryFailure, SystemDeliveryOutcome } from '../outcomes.ts';
 import { SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
@@ -98,7 +99,7 @@ export class ProgramDeliveries {
     const path = standing(receiver.place);
     const backlog = this.backlogs.get(path) ?? { path, open: new Set(), bytes: 0 };
     if (this.isFull(backlog)) return err('too-many');
-    const { caller } = this.add(to, message, backlog);
+    const { caller } = this.add(packAddress(to), message, backlog);
     const timer = setTimeout(caller.resolve, Math.min(deadlineMs, TIMER_MS_MAX), err('timeout'));
     return caller.promise.finally(() => clearTimeout(timer));
   }
@@ -136,7 +137,7 @@ export class ProgramDeliveries {
     return open.size >= UNCONFIRMED_MAX || this.last - (oldest?.n ?? this.last) >= GAP_MAX;
   }
 
-  private add(to: Address, message: Message, backlog: Backlog): Open {
+  private add(to: PackedAddress, message: Message, backlog: Backlog): Open {
     const [n, bytes] = [++this.last, OPEN_BYTES + messageSize(message)];
     const one: Open = { to, message, n, bytes, backlog, caller: Promise.withResolvers() };
     this.backlogs.set(backlog.path, backlog);

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { address, at, delivery, type System, startSystem, str } from '#runtime/library.ts';
 import courier from '#runtime/mailbox/courier.ts';
+import { packAddress } from '#runtime/mailbox/packed-address.ts';
 import { ProgramWindow } from '#runtime/system/program-window.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { BUNDLED } from '#test/kit/node/bundled.ts';
@@ -265,8 +266,9 @@ test('a remote actor that returns does not acknowledge what failed at its end', 
 test('a restarted courier refuses a parcel until it has the one before it', () => {
   const fx = { deliver: vi.fn(), reply: vi.fn() };
   const state = courier.core.init({});
+  const parcel = { kind: 'parcel', to: packAddress(clerk) };
   for (const n of [2, 1, 2])
-    courier.core.step(state, { kind: 'parcel', n, after: n - 1 }, fx as never, 0);
+    courier.core.step(state, { ...parcel, n, after: n - 1 }, fx as never, 0);
   expect(fx.reply.mock.calls).toEqual([[undefined, { end: 'early' }]]);
   expect(fx.deliver.mock.calls.map(([, , n]) => n)).toEqual([1, 2]);
 });
