@@ -4,6 +4,7 @@
  */
 import { oncePer } from '#proto/once-per.ts';
 import { type Field, LIST_ITEMS_MAX } from './fields.ts';
+import type { TextBuffer } from './record.ts';
 
 /** A `oneOf` travels as its word's place in one byte. */
 export const WORDS_MAX = 256;
@@ -65,36 +66,51 @@ const fixed = <T>(
 });
 
 /** The length in 4 bytes, followed by the bytes. */
-const prefixed = <T>(
-  toBytes: (value: T) => Uint8Array,
-  fromBytes: (bytes: Uint8Array) => unknown,
-): Codec => ({
-  size: (value: T) => 4 + toBytes(value).length,
-  write: (value: T, view, bytes, at) => {
-    const body = toBytes(value);
-    view.setUint32(at, body.length, true);
-    bytes.set(body, at + 4);
-    return at + 4 + body.length;
+const blob: Codec = {
+  size: (value: Uint8Array) => 4 + asBytes(value).length,
+  write: (value: Uint8Array, view, bytes, at) => {
+    view.setUint32(at, asBytes(value).length, true);
+    bytes.set(value, at + 4);
+    return at + 4 + value.length;
   },
   read: (view, bytes, at) => {
-    const length = view.getUint32(at, true);
-    if (at + 4 + length > bytes.length) throw new RangeError('it ends too early');
-    return [fromBytes(bytes.subarray(at + 4, at + 4 + length)), at + 4 + length];
+    const end = endOf(view, bytes, at);
+    return [bytes.slice(at + 4, end), end];
   },
-});
+};
+
+const endOf = (view: DataView, bytes: Uint8Array, at: number): number => {
+  const end = at + 4 + view.getUint32(at, true);
+  if (end > bytes.length) throw new RangeError('it ends too early');
+  return end;
+};
 
 /** `Buffer.from` would take each item of an array for a byte. */
 const asText = (value: string): string => {
-  if (typeof value === 'string') return value;
   const isConvertible = Array.isArray(value) ? holdsBytes(value) : Object(value) === value;
   if (isConvertible) return value;
   throw new RangeError(`expected text, got ${typeOf(value)}`);
 };
 
-const text = prefixed(
-  (value: string) => Buffer.from(asText(value)),
-  (bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(),
-);
+/** These work on any Uint8Array. A Buffer for each text would take longer to make than the text to convert. */
+const { utf8Write, utf8Slice } = Buffer.prototype as TextBuffer;
+
+/** UTF-8 in the layout of a blob. Only a value that is no string is converted first. */
+const text: Codec = {
+  size: (value: string) =>
+    4 + (typeof value === 'string' ? Buffer.byteLength(value) : Buffer.from(asText(value)).length),
+  write: (value: string, view, bytes, at) => {
+    if (typeof value !== 'string')
+      return blob.write(Buffer.from(asText(value)) as never, view, bytes, at);
+    const size = utf8Write.call(bytes, value, at + 4);
+    view.setUint32(at, size, true);
+    return at + 4 + size;
+  },
+  read: (view, bytes, at) => {
+    const end = endOf(view, bytes, at);
+    return [utf8Slice.call(bytes, at + 4, end), end];
+  },
+};
 
 const fixedBytes = (size: number): Codec => ({
   size: (value: Uint8Array) => {
@@ -270,7 +286,7 @@ const codecOf = (field: Field<unknown>): Codec => {
     case 'bytes':
       return fixedBytes(size);
     case 'blob':
-      return prefixed(asBytes, (bytes) => bytes.slice());
+      return blob;
     case 'str':
     case 'atom':
       return text;
