@@ -12,8 +12,9 @@ import { connect as connectTls, createServer, type Server } from 'node:tls';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { diallingOf } from '../p2p/names.ts';
 import { type Network, type NetworkSettings, openNetwork, type Peer } from '../p2p/network.ts';
+import { giveBack, SMALL_BYTES } from './buffers.ts';
 import { type Callers, DOOR_BYTES, type Door, type Key, knock, openDoor } from './door.ts';
-import { framed, framedIn, framesFrom, giveBack, KEPT_BYTES, SMALL_BYTES } from './frames.ts';
+import { framed, framedIn, framesFrom, KEPT_BYTES } from './frames.ts';
 import { INSTANCE_BYTES, Instances } from './instances.ts';
 
 const MEETING = '/cybermesh/nodes/1';
@@ -224,8 +225,11 @@ class Channel {
     if (socket === undefined) return;
     if (frame.length < SMALL_BYTES) return void socket.write(framed(frame));
     const memory = spare.pop() ?? Buffer.allocUnsafeSlow(KEPT_BYTES);
-    socket.write(framedIn(memory, frame), () => {
+    const bytes = framedIn(memory, frame);
+    socket.write(bytes, () => {
+      if (bytes.buffer !== memory.buffer) giveBack(bytes);
       if (spare.length < KEPT_MAX) spare.push(memory);
+      else giveBack(memory);
     });
     if (socket.writableLength > CONGESTED_BYTES) this.settings.onCongested?.(this.peer.id, true);
   }

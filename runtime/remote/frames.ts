@@ -1,9 +1,9 @@
 /** Frames in a stream of bytes: the length of each in 4 bytes, and then the frame. */
+import { giveBack } from './buffers.ts';
+
 const LENGTH_BYTES = 4;
 /** Buffers of this size are reused for later frames. Larger ones are released. */
 export const KEPT_BYTES = 1 << 19;
-/** Below this size, allocating a buffer is cheaper than reusing it or freeing it explicitly. */
-export const SMALL_BYTES = 4096;
 
 export const framed = (frame: Uint8Array): Buffer =>
   framedIn(Buffer.allocUnsafe(LENGTH_BYTES + frame.length), frame);
@@ -15,16 +15,6 @@ export const framedIn = (memory: Buffer, frame: Uint8Array): Buffer => {
   memory.writeUInt32BE(frame.length);
   memory.set(frame, LENGTH_BYTES);
   return size === memory.length ? memory : memory.subarray(0, size);
-};
-
-/**
- * Frees a socket's read buffer, which must no longer be in use. V8 counts such buffers, and would otherwise mark the thread's whole
- * heap for every few megabytes received. Slices of a larger buffer are skipped. So are small buffers, because they add up to little
- * and freeing them adds latency.
- */
-export const giveBack = ({ buffer, byteLength }: Buffer): void => {
-  if (byteLength >= SMALL_BYTES && buffer.byteLength === byteLength)
-    (buffer as ArrayBuffer).transfer(0);
 };
 
 /** Returns a plain Uint8Array, because `slice` on a Buffer would not copy. */
@@ -69,8 +59,10 @@ export const framesFrom = (
       if (had < sizeOf(begun, 0, had)) continue;
       const frame = frameIn(begun, LENGTH_BYTES, had);
       had = 0;
-      if (begun.length > KEPT_BYTES) begun = Buffer.alloc(0);
+      const memory = begun;
+      if (memory.length > KEPT_BYTES) begun = Buffer.alloc(0);
       onFrame(frame);
+      if (memory !== begun) giveBack(memory);
     }
     return at;
   };

@@ -2,6 +2,7 @@
 import type { Field } from '#native/lanes/fields.ts';
 import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
+import { lent } from './buffers.ts';
 import { logMisfit, tellOrDrop } from './misfits.ts';
 import { PassingOn } from './passing-on.ts';
 import { tellRecords, tellsIn } from './records.ts';
@@ -91,7 +92,7 @@ const say = (life: Life, own: Own & { kind: '\0say' }, fx: Fx): void => {
   if (layout?.what !== item.what) {
     throw new RangeError(`${item.what} of a message ${layout?.kind ?? item.kind}`);
   }
-  const given = fieldsFrom(layout.message, item.body);
+  const given = fieldsFrom(layout.message, lent(item.body));
   const fields = layout.hasAddresses ? imported(life, own, layout.message, given) : given;
   if (fields === undefined) return;
   const message = fields as { kind: string };

@@ -33,8 +33,8 @@ export class LargeAnswers {
   }
 
   /** Called in the step in which a stand-in has sent an answer. Further answers wait in its lanes, which slows their senders. */
-  sent({ body }: Item, standIn: Mailbox | undefined): void {
-    if (this.paused === undefined || body.length < LARGE_BYTES || standIn === undefined) return;
+  sent(bytes: number, standIn: Mailbox | undefined): void {
+    if (this.paused === undefined || bytes < LARGE_BYTES || standIn === undefined) return;
     standIn.suspended = true;
     this.paused.add(standIn);
   }

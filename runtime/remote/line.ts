@@ -310,8 +310,9 @@ export class Line implements Way {
       this.loads.sent(item);
       if (!this.debts.spend(item, costs)) this.stage.ignore(this.mailboxes.get(item.to)!);
     } else if (item.what === 'answer') {
+      const { length } = item.body; // Posting may free the body.
       this.debts.answer(item);
-      this.answers.sent(item, this.mailboxes.get(item.to));
+      this.answers.sent(length, this.mailboxes.get(item.to));
     } else this.outbox.post(item);
   }
 

@@ -1,5 +1,6 @@
 /** Collects the items for another node into frames. */
 import type { Outbox } from './attention.ts';
+import { giveBack, giveBackBody } from './buffers.ts';
 import { KEPT_BYTES } from './frames.ts';
 import { NOW } from './stage.ts';
 import { ITEMS_MAX, type Item, itemsTo, viewOf } from './wire.ts';
@@ -62,11 +63,13 @@ export class Outgoing implements Outbox {
   private readonly flush = (): void => {
     if (this.items.length === 0) return;
     const frame = itemsTo(this.items, HEADER_BYTES, this.frame);
+    for (const { body } of this.items) giveBackBody(body);
     this.clear();
     frame[0] = ITEMS;
     const view = viewOf(frame.length <= KEPT_BYTES ? this.frame : frame);
     view.setUint32(1, this.session);
     view.setUint32(5, this.written++);
     this.write(frame);
+    if (frame.length > KEPT_BYTES) giveBack(frame);
   };
 }

@@ -3,12 +3,14 @@
  * the remote actor sends. So a remote actor has a mailbox, a life cycle and a place in the tree like a local one.
  */
 import { monotonicMs } from '#native/clock.ts';
+import { type Declaration, fieldsOf, isQuestion } from '#native/lanes/fields.ts';
 import { encodeNested } from '#native/lanes/nested.ts';
 import type { Actor, ReplyTo } from '../actor.ts';
 import type { Declined } from '../mailbox/declining.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Received } from '../mailbox/message.ts';
 import { SmallMap } from '../mailbox/small-map.ts';
+import { forOneFrame, giveBackBlobs, lent, SMALL_BYTES } from './buffers.ts';
 import { forward, imported, passOn } from './inbound.ts';
 import { logMisfit } from './misfits.ts';
 import type { Arrived, Fx, Life, Own, Way } from './way.ts';
@@ -43,28 +45,35 @@ const refuse = ({ mailbox }: Life, message: Received, failure: Declined, why: st
   if (delivery !== undefined) mailbox!.fx.refuse(delivery);
 };
 
+/** Uses up the large blobs of `given`. `ours` is the declaration with which it was read, while `layout` may be that of the peer. */
 const encoded = (
   way: Way,
+  ours: Declaration,
   layout: Layout,
   part: 'message' | 'answer',
   given: object,
 ): Uint8Array => {
   const field = part === 'message' ? layout.message : layout.answer;
   const fields = layout.hasAddresses ? way.exported(field, given) : given;
-  return encodeNested(layout.kind, field, fields, true);
+  const body = encodeNested(layout.kind, field, fields, true);
+  if (body.length < SMALL_BYTES) return body;
+  const declared = ours[layout.kind] ?? {};
+  const isAnswer = part === 'answer' && isQuestion(declared);
+  giveBackBlobs(isAnswer ? declared.answer : fieldsOf(declared), given);
+  return forOneFrame(body);
 };
 
 /** Forwards a message to the remote actor. */
 const pass = (life: Life, message: Received, fx: Fx): void => {
   const { me, way } = life;
-  const { out, hand } = life.mailbox!;
+  const { out, hand, actor } = life.mailbox!;
   const { kind, replyTo, delivery } = message;
   const sender = replyTo?.from ?? delivery?.from ?? hand.held()?.from ?? out.from;
   const from = sender < 0 ? PROGRAM : sender;
   const layouts = layoutsOf(way.declarationOf(me));
   const at = placeOf(layouts, kind);
   if (at < 0) return refuse(life, message, 'no-such-actor', UNKNOWN);
-  const body = encoded(way, layouts[at]!, 'message', message);
+  const body = encoded(way, actor.self.declaration, layouts[at]!, 'message', message);
   if (body.length > BODY_BYTES_MAX) return refuse(life, message, 'mailbox-full', tooLarge(body));
   const trace = out.trace();
   const costs = costOf({ body });
@@ -103,7 +112,7 @@ const reply = (life: Life, own: Own & Arrived, fx: Fx): void => {
     return mailbox!.fx.decline(question.replyTo, failure);
   }
   const theirs = layoutsOf(way.declarationOf(me))[question.kind]!;
-  let fields: object | undefined = fieldsFrom(theirs.answer, body);
+  let fields: object | undefined = fieldsFrom(theirs.answer, lent(body));
   if (theirs.hasAddresses) {
     const ours = layoutsOf(mailbox!.actor.self.declaration);
     fields = imported(life, own, ours[placeOf(ours, theirs.kind)]!.answer, fields);
@@ -194,9 +203,10 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
           way.send(plainItem('no-room', to, { n: item.n, kind: MEMBER_ENDED }));
         return;
       }
-      const layout = layoutsOf(way.declarationOf(to))[item.kind];
+      const ours = way.declarationOf(to);
+      const layout = layoutsOf(ours)[item.kind];
       if (layout === undefined) return; // The end of this child has been reported.
-      const body = encoded(way, layout, 'answer', result.value);
+      const body = encoded(way, ours, layout, 'answer', result.value);
       if (body.length > BODY_BYTES_MAX) {
         fx.log('error', `the answer to ${layout.kind}: ${tooLarge(body)}`);
         return way.send(plainItem('no-room', to, { n: item.n }));

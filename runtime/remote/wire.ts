@@ -20,6 +20,7 @@ import { decodeNested, WORDS_MAX } from '#native/lanes/nested.ts';
 import { oncePer } from '#proto/once-per.ts';
 import { blob, struct } from '../actor.ts';
 import { contextAt, putContext, type Trace } from '../trace/context.ts';
+import { SMALL_BYTES } from './buffers.ts';
 
 /** The item types. A type's index is its code on the wire. */
 const WHATS = [
@@ -116,8 +117,8 @@ export const itemsFrom = (
   if (count > ITEMS_MAX) throw new RangeError(`${count} items, limit ${ITEMS_MAX}`);
   const all: Item[] = [];
   let at = head + 4;
-  // Bodies are copied because the frame's memory is reused. Consecutive items from one actor are handled together, so they share a
-  // copy. Records are not copied here, because they are about to be copied into a lane.
+  // Bodies are copied because the frame's memory is reused. Consecutive small items from one actor are handled together, so they
+  // share a copy. Records are not copied here, because they are about to be copied into a lane.
   let copy = frame;
   let copiedTo = 0;
   let offset = 0;
@@ -132,7 +133,7 @@ export const itemsFrom = (
     if (!isWhole || Number.isNaN(n) || Number.isNaN(leftMs)) throw new RangeError('a damaged item');
     if (what !== 'records' && (end > copiedTo || from !== copiedFrom)) {
       copiedFrom = from;
-      copiedTo = endOfRun(view, at, from);
+      copiedTo = end - start < SMALL_BYTES ? endOfRun(view, at, from) : end;
       copy = new Uint8Array(copiedTo - start);
       copy.set(frame.subarray(start, copiedTo));
       offset = start;
@@ -159,13 +160,13 @@ export const itemsFrom = (
   return all;
 };
 
-/** Returns the end of the run of items from `from` that begins at `at`. */
+/** Returns the end of the run of small items from `from` that begins at `at`. */
 const endOfRun = (view: DataView, at: number, from: number): number => {
   let end = at;
   while (end + HEAD_BYTES <= view.byteLength && view.getUint32(end + 8) === from) {
     if (WHATS[view.getUint16(end)] === 'records') break;
     const next = end + HEAD_BYTES + view.getUint32(end + 52);
-    if (next > view.byteLength) break;
+    if (next > view.byteLength || next - end - HEAD_BYTES >= SMALL_BYTES) break;
     end = next;
   }
   return end;

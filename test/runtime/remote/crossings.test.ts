@@ -166,25 +166,29 @@ test('messages of actors that were left when an actor ended for good do not reac
   expect({ notes: notes.bob, jobs }).toEqual({ notes: [], jobs: [2] });
 });
 
-test('large answers wait in their sender while the connection is congested', async () => {
-  const { network, errors } = await openPair({ slabs: 8 });
-  network.congest('away', 'home', true);
-  // All questions are with bob before he answers the first.
-  suspend('bob');
-  const outcomes: string[] = [];
-  const asked = Array.from({ length: 12 }, async () =>
-    outcomes.push(await ask('ann', 'bob', 60_000)),
-  );
-  await ask('ann', 'ben');
-  await ask('ann', 'ben');
-  suspend('bob', false);
-  await until(() => outcomes.length > 0);
-  for (let k = 0; k < asked.length; k++) expect(await ask('amy', 'ben')).toBe('ok');
-  expect([outcomes.length, nodeOf('bob').isBlocked('bob')]).toEqual([1, true]);
-  network.congest('away', 'home', false);
-  await Promise.all(asked);
-  expect([outcomes, errors]).toEqual([Array(12).fill('ok'), []]);
-});
+// The larger answers fill a frame, so they leave at once.
+test.each([60_000, 140_000])(
+  'large answers (%i) wait in their sender while the connection is congested',
+  async (size) => {
+    const { network, errors } = await openPair({ slabs: 8 });
+    network.congest('away', 'home', true);
+    // All questions are with bob before he answers the first.
+    suspend('bob');
+    const outcomes: string[] = [];
+    const asked = Array.from({ length: 12 }, async () =>
+      outcomes.push(await ask('ann', 'bob', size)),
+    );
+    await ask('ann', 'ben');
+    await ask('ann', 'ben');
+    suspend('bob', false);
+    await until(() => outcomes.length > 0);
+    for (let k = 0; k < asked.length; k++) expect(await ask('amy', 'ben')).toBe('ok');
+    expect([outcomes.length, nodeOf('bob').isBlocked('bob')]).toEqual([1, true]);
+    network.congest('away', 'home', false);
+    await Promise.all(asked);
+    expect([outcomes, errors]).toEqual([Array(12).fill('ok'), []]);
+  },
+);
 
 test('large answers that pile up for a slow asker fail instead of filling the memory', async () => {
   const { errors } = await openPair({ slabs: 8, offHeapMb: 1 });

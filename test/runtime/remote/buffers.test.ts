@@ -1,0 +1,96 @@
+/** The network's thread frees its large buffers early, which must never show in a message. */
+import { expect, test } from 'vitest';
+import { blob, type RuntimeEvent, shared, struct } from '#runtime/library.ts';
+import { forOneFrame, giveBackBlobs, lent, SMALL_BYTES } from '#runtime/remote/buffers.ts';
+import { framed, framesFrom, KEPT_BYTES } from '#runtime/remote/frames.ts';
+import { Outgoing } from '#runtime/remote/outgoing.ts';
+import { fieldsFrom, itemsFrom, itemsTo, plainItem } from '#runtime/remote/wire.ts';
+import { until } from '#test/kit/actors/system.ts';
+import { random } from '#test/kit/simulator/random.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
+import { far, near, sumsOf } from './mirror.ts';
+import { nodesOf } from './pair.ts';
+
+const large = () => new Uint8Array(SMALL_BYTES).fill(7);
+
+test('only a large blob with memory of its own is freed, and the message can still be copied', () => {
+  const given = {
+    ...{ whole: large(), view: large(), small: Uint8Array.of(1) },
+    ...{ part: new Uint8Array(2 * SMALL_BYTES).subarray(1), wrong: 'x'.repeat(SMALL_BYTES) },
+  };
+  const message = { kind: 'note', ...given };
+  giveBackBlobs({ whole: blob, view: shared, small: blob, part: blob, wrong: blob }, message);
+  expect(given.whole.buffer.detached).toBe(true);
+  expect(structuredClone(message)).toEqual({ kind: 'note', ...given, whole: new Uint8Array() });
+  expect([given.view.length, given.small.length]).toEqual([SMALL_BYTES, 1]);
+});
+
+test('a body is freed once it is in its frame, but only if it was meant for one', () => {
+  const [once, kept] = [forOneFrame(large()), large()];
+  const sent: Uint8Array[] = [];
+  const outgoing = new Outgoing(
+    (frame) => sent.push(...itemsFrom(frame, 9).map(({ body }) => body)),
+    () => {},
+  );
+  for (const body of [once, kept]) outgoing.post(plainItem('ask', 1, { body }));
+  outgoing.hurry();
+  expect([sent, once.length, kept.length]).toEqual([[large(), large()], 0, SMALL_BYTES]);
+});
+
+test('a frame that is too large for the reused memory is freed after it has been read', () => {
+  const frames: Uint8Array[] = [];
+  const read = framesFrom(2 * KEPT_BYTES, (frame) => frames.push(frame, frame.slice()));
+  const bytes = framed(new Uint8Array(KEPT_BYTES).fill(7));
+  for (const part of [bytes.subarray(0, 100), bytes.subarray(100)]) read(part);
+  expect(frames.map(({ length }) => length)).toEqual([0, KEPT_BYTES]);
+});
+
+test('a large blob among small items is copied once, and keeps nothing else in memory', () => {
+  const body = new Uint8Array(4 + SMALL_BYTES);
+  new DataView(body.buffer).setUint32(0, SMALL_BYTES, true);
+  const bodies = [Uint8Array.of(1), body, Uint8Array.of(2)];
+  const items = itemsFrom(itemsTo(bodies.map((one) => plainItem('tell', 1, { body: one }))));
+  expect(items.map((item) => item.body)).toEqual(bodies);
+  const { data } = fieldsFrom(struct({ data: blob }), lent(items[1]!.body)) as { data: Uint8Array };
+  expect(data.buffer).toBe(items[1]!.body.buffer);
+  expect(data.buffer.byteLength).toBe(body.length);
+});
+
+test('messages and answers of all sizes arrive whole between two nodes (seed 15)', async () => {
+  const module = new URL('./mirror.ts', import.meta.url);
+  const children = Object.entries({ near: 'home', far: 'away' }).map(([name, at]) => ({
+    ...{ name, at, module, actor: 'mirror' },
+  }));
+  const logged: Record<string, unknown> = {};
+  const watch = (event: RuntimeEvent): void => {
+    if (event.kind === 'log' && 'sums' in event.fields)
+      logged[`${event.text} ${event.fields.n}`] = event.fields.sums;
+  };
+  const start = await nodesOf(['home', 'away']);
+  const tree = { children, at: 'home' };
+  const [home] = await Promise.all([start('home', tree), start('away', tree, watch)]);
+  const rng = random(15);
+  const SIZES = [0, 100, SMALL_BYTES, 40_000, 300_000, KEPT_BYTES];
+  const bytes = (sizes: readonly number[]) => {
+    const filler = Uint8Array.from({ length: 251 }, () => rng.int(0, 255));
+    return new Uint8Array(Buffer.alloc(rng.pick(sizes), filler));
+  };
+  const messages = Array.from({ length: 20 }, (_, k) => ({
+    ...{ n: k + 1, whole: bytes([...SIZES, 2 << 20]), view: bytes(SIZES) },
+    parts: [bytes(SIZES), bytes(SIZES)],
+  }));
+  await until(async () => (await home.ask(far, { kind: 'reflect', ...messages[0]! })).ok);
+  const answers = await Promise.all(
+    messages.flatMap((message) => [
+      home.ask(far, { kind: 'reflect', ...message }, PATIENCE_MS),
+      home.ask(near, { kind: 'relay', ...message }, PATIENCE_MS),
+    ]),
+  );
+  const sums = messages.map(sumsOf);
+  expect(answers.map((answer) => (answer.ok ? sumsOf(answer.value) : answer))).toEqual(
+    sums.flatMap((one) => [one, one]),
+  );
+  await until(() => Object.keys(logged).length === 2 * messages.length);
+  for (const kind of ['note', 'job'])
+    expect(messages.map(({ n }) => logged[`${kind} ${n}`])).toEqual(sums);
+});
