@@ -50,9 +50,10 @@ const recordOf = (store: Store, row: Row): BusRecord => ({
 });
 
 const readingOf = (store: Store) => {
+  // The plus keeps SQLite from compiling the statement again for each limit.
   const ids = store.statement<[string, number, number, number], { id: number }>(
     `SELECT rowid AS id FROM records
-     WHERE topic = ? AND part = ? AND offset >= ? ORDER BY offset LIMIT ?`,
+     WHERE topic = ? AND part = ? AND offset >= ? ORDER BY offset LIMIT +?`,
   );
   const row = store.statement<[number], Row>(
     'SELECT part, offset, at_ms, key, headers, value FROM records WHERE rowid = ?',

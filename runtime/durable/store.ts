@@ -99,9 +99,10 @@ export const openLetters = (file: string, lastSeq = 0) => {
   const reading = readingIn(store);
   const senders = sendersIn(store);
   const add = adderIn(store);
+  // Without the plus, SQLite would compile the statement again for each call, to fit the value of its limit.
   const page = store.statement<[number, number], Kept>(
     `SELECT seq, sender, n, kind, coalesce(text, layout) AS layout, trace, body
-     FROM letters LEFT JOIN layouts ON id = layout_id WHERE seq > ? ORDER BY seq LIMIT ?`,
+     FROM letters LEFT JOIN layouts ON id = layout_id WHERE seq > ? ORDER BY seq LIMIT +?`,
   );
   const remove = store.statement<[number], { size: number }>(
     `DELETE FROM letters WHERE seq = ? RETURNING ${SIZE} AS size`,
