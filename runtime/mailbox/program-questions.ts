@@ -3,7 +3,7 @@
  * its messages arrive on the thread's control port and wait in a separate queue. Answers go back the same way.
  */
 import { monotonicMs } from '#native/clock.ts';
-import { type Field, type Fields, isQuestion } from '#native/lanes/fields.ts';
+import { type Field, type Fields, isQuestion, str } from '#native/lanes/fields.ts';
 import type { Protocol } from '#native/lanes/layout.ts';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -32,6 +32,8 @@ type Open = {
   answer: { readonly value: object; readonly step: number } | undefined;
 };
 
+const ADDRESS: Fields = { name: str, branch: str };
+
 /**
  * Takes what a lane would take of an answer: its declared fields. A clone of the whole object would fail on a function, miss a getter,
  * and include all the memory behind a subarray. Values that do not fit are passed on, and the main thread refuses them by name.
@@ -53,6 +55,8 @@ const copyOf = (field: Field<unknown>, value: unknown): unknown => {
   if (code === 'f64') return Number(value);
   if (code === 'bool') return true;
   if (code === 'struct') return fieldsIn(fields!, value as object);
+  // The program has the declaration of an address already, and cloning it would cost more than the rest of the answer.
+  if (code === 'address') return fieldsIn(ADDRESS, value as object);
   if (code === 'list' && Array.isArray(value)) return value.map((one) => copyOf(item!, one));
   return value instanceof Uint8Array ? new Uint8Array(value) : structuredClone(value);
 };
