@@ -1,7 +1,7 @@
 /**
  * Measures 64-byte tells and asks between actors in two processes on one machine, through the whole API, against Erlang
  * distribution and NATS. Erlang's processes run on the threads that read its sockets, like actors placed on our network thread.
- * When the actors have their own threads, four threads take turns on this machine.
+ * When the actors have their own threads, four threads take turns on this machine. Questions of 64 KiB are measured too.
  *
  *   node runtime bench remote [--rounds n] [-o json]
  */
@@ -25,6 +25,8 @@ const TOLD = 1 << 20;
 const WARM = TOLD / 4;
 const ASKS = 1 << 16;
 const OPEN = 1000;
+/** The same numbers are in distributed.erl. */
+const UPLOADS = { asks: 1 << 14, warm: 1 << 12, open: 100, uploadBytes: 1 << 16 };
 
 const nodeIn = async (dataDir: string, name: string) => {
   mkdirSync(path.join(dataDir, name));
@@ -84,8 +86,16 @@ const run = async ({ rounds, note }: Options): Promise<Measured[]> => {
     told('one a step', 1, 'own'),
     told('32 a step beside the network', 32, '.nodes'),
   ];
+  const { Erlang } = found;
+  const uploads: Party[] = [
+    { name: 'uploaded', measure: () => ours({ sender: 'caller', thread: 'own', config: UPLOADS }) },
+    ...(Erlang
+      ? [{ name: 'Erlang uploaded', measure: () => Erlang.measure('upload', UPLOADS.asks) }]
+      : []),
+  ];
   const parties: Party[] = [
     ...tellers,
+    ...uploads,
     asked('asked', 'own'),
     asked('asked beside the network', '.nodes'),
     asked('asked at once', 'own', OPEN, ASKS * 4),
@@ -120,6 +130,9 @@ const run = async ({ rounds, note }: Options): Promise<Measured[]> => {
       ...rates,
       ...answers,
       figure(what(`questions answered, ${OPEN} open`, 'msg/s'), all.of('asked at once')),
+      ...uploads.map(({ name }) =>
+        figure(what(`64 KiB, ${UPLOADS.open} open, ${name}`, 'msg/s'), all.of(name)),
+      ),
       figure(what('echo by a socket of Node, p50', 'us'), all.of('echo', 'p50')),
       figure(what('the same through four threads, p50', 'us'), all.of('relayed echo', 'p50')),
       ...costs,

@@ -1,9 +1,10 @@
 %% Two Erlang nodes. `sink` receives; the other sends it 64-byte messages, at most 4,096 in flight, or makes sequential requests
-%% of that size. Prints `timed` after the warm-up, and then the results.
+%% of that size, or keeps 100 requests of 64 KiB open. Prints `timed` after the warm-up, and then the results.
 -module(distributed).
--export([sink/0, tell/1, ask/1]).
+-export([sink/0, tell/1, ask/1, upload/1]).
 
 -define(WINDOW, 4096).
+-define(UPLOADS, 100).
 
 sink() ->
     register(sink, self()),
@@ -14,6 +15,7 @@ served(N) ->
     receive
         {tick, _, _} -> served(N + 1);
         {credit, From, K} -> From ! {credit, K}, served(N);
+        {upload, From, _} -> From ! stored, served(N);
         {find, From} -> From ! {found, self()}, served(N);
         {call, From, Ref, Data} -> From ! {Ref, Data}, served(N)
     end.
@@ -47,6 +49,21 @@ ask([Sink, Count]) ->
     Sorted = lists:sort([call(To) || _ <- lists:seq(1, N)]),
     At = fun(Q) -> lists:nth(1 + trunc(N * Q), Sorted) / 1000 end,
     io:format("{\"p50\":~w,\"p99\":~w}~n", [At(0.5), At(0.99)]).
+
+upload([Sink, Count]) ->
+    N = list_to_integer(Count),
+    To = found(Sink),
+    Message = {upload, self(), binary:copy(<<7>>, 65536)},
+    uploaded(To, Message, N div 4, 0),
+    io:format("timed~n"),
+    Began = erlang:monotonic_time(nanosecond),
+    uploaded(To, Message, N, 0),
+    Took = erlang:monotonic_time(nanosecond) - Began,
+    io:format("{\"rate\":~w}~n", [round(N * 1.0e9 / Took)]).
+
+uploaded(_, _, 0, 0) -> ok;
+uploaded(To, M, N, Open) when N > 0, Open < ?UPLOADS -> To ! M, uploaded(To, M, N - 1, Open + 1);
+uploaded(To, M, N, Open) -> receive stored -> uploaded(To, M, N, Open - 1) end.
 
 %% A process identifier is cheaper to send to than a name.
 found(Sink) ->

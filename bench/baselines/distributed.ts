@@ -11,7 +11,7 @@ import type { Between } from './nats.ts';
 const LOOPBACK = '127.0.0.1';
 
 /** Returns undefined if Erlang is not installed. */
-export const openDistributed = async (): Promise<Between | undefined> => {
+export const openDistributed = async (): Promise<Between<'upload'> | undefined> => {
   const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-erlang-'));
   const remove = (): void => rmSync(folder, { recursive: true, force: true });
   const source = path.join(import.meta.dirname, 'distributed.erl');

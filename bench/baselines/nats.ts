@@ -7,8 +7,8 @@ import type { Figures } from '../kit/rounds.ts';
 import { install } from './libraries.ts';
 
 /** A two-process baseline. It measures one-way messages (`tell`) or sequential requests (`ask`). */
-export type Between = {
-  measure(what: 'tell' | 'ask', count: number): Promise<Figures>;
+export type Between<More = never> = {
+  measure(what: 'tell' | 'ask' | More, count: number): Promise<Figures>;
   close(): Promise<void>;
 };
 
