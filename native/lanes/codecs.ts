@@ -3,6 +3,7 @@
  * slabs.
  */
 import { isChoked } from './choking.ts';
+import { copyInto } from './copying.ts';
 import type { Lane } from './lane.ts';
 import { decodeNested, encodeNested, holdsBytes, tooLate, typeOf, WORDS_MAX } from './nested.ts';
 import { HANDLE_INDEX, HANDLE_MARK } from './slab.ts';
@@ -98,7 +99,7 @@ const readBytes = (lane: Lane, at: number, n: number): Uint8Array => {
   const out = new Uint8Array(n);
   const { u8 } = lane;
   if (n > 64) {
-    out.set(u8.subarray(at, at + n));
+    copyInto(out, u8.subarray(at, at + n));
     return out;
   }
   for (let k = 0; k < n; k++) out[k] = u8[at + k]!;
@@ -116,7 +117,7 @@ const checkBytes = (where: string, value: Uint8Array, n: number): void => {
 const writeBytes = (where: string, lane: Lane, value: Uint8Array, at: number, n: number): void => {
   checkBytes(where, value, n);
   const { u8 } = lane;
-  if (n > 64) u8.set(value, at);
+  if (n > 64) copyInto(u8, value, at);
   else for (let k = 0; k < n; k++) u8[at + k] = value[k]!;
 };
 
@@ -156,7 +157,7 @@ const writeBlob = (lane: Lane, value: Uint8Array, at: number, head: number): num
   const { length } = value;
   if (length <= BLOB_INLINE_BYTES) {
     lane.i32[head] = length;
-    lane.u8.set(value, at);
+    copyInto(lane.u8, value, at);
     return at + ((length + 7) & ~7);
   }
   if (isChoked(lane)) return -1;
@@ -166,7 +167,7 @@ const writeBlob = (lane: Lane, value: Uint8Array, at: number, head: number): num
   for (let done = 0; done < length; done += slabs.bytes, place += 8) {
     const index = slabs.take(lane.receiver);
     if (index < 0) return -1;
-    slabs.memory.set(value.subarray(done, done + slabs.bytes), index * slabs.bytes);
+    copyInto(slabs.memory, value.subarray(done, done + slabs.bytes), index * slabs.bytes);
     writeHandle(lane, place, index);
   }
   return place;
@@ -176,7 +177,7 @@ const writeShared = (lane: Lane, value: Uint8Array, at: number, head: number): n
   const { length } = value;
   if (length <= SHARED_INLINE_BYTES) {
     lane.i32[head] = length;
-    lane.u8.set(value, at);
+    copyInto(lane.u8, value, at);
     return at + ((length + 7) & ~7);
   }
   const index = isChoked(lane) ? -1 : lane.slabs!.share(value, lane.receiver);
@@ -211,7 +212,7 @@ const readBlob = (lane: Lane, at: number, head: number): Uint8Array => {
   for (let done = 0, place = at; done < length; done += slabs.bytes, place += 8) {
     const start = readHandle(lane, place, false) * slabs.bytes;
     const size = Math.min(slabs.bytes, length - done);
-    out.set(slabs.memory.subarray(start, start + size), done);
+    copyInto(out, slabs.memory.subarray(start, start + size), done);
   }
   return out;
 };

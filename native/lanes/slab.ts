@@ -10,6 +10,7 @@
  * A handle is two words: a mark with the index, and the generation of the slab. By the mark a sweep
  * recognises handles in a lane without knowing the layout of the records.
  */
+import { copyInto } from './copying.ts';
 import { SlabReserve } from './slab-reserve.ts';
 import type { Wakers } from './wakers.ts';
 
@@ -205,7 +206,7 @@ export class SlabPool {
     }
     const index = this.take(receiver);
     if (index < 0) return -1;
-    this.memory.set(bytes, index * this.bytes);
+    copyInto(this.memory, bytes, index * this.bytes);
     if (index >= this.ordinary) return index; // Another receiver's backlog must not prolong this one's claim.
     Atomics.add(this.table.refs, index, 1); // held by the cache until the step ends
     this.hold(index, 1);

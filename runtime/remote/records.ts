@@ -2,6 +2,7 @@
  * Tells travel between nodes in their lane format, many in one item and without being decoded. They are validated, and then copied
  * into the receiver's lane.
  */
+import { copyInto } from '#native/lanes/copying.ts';
 import type { Lane } from '#native/lanes/lane.ts';
 import type { Memory, Protocol } from '#native/lanes/layout.ts';
 import { type Envelope, HEADER_WORDS } from '#native/lanes/record.ts';
@@ -45,7 +46,7 @@ export const takeRecords = (
     count++;
   }
   if (count === 0) return undefined;
-  memory.set(lane.u8.subarray(start * 4, end * 4));
+  copyInto(memory, lane.u8.subarray(start * 4, end * 4));
   return { count, bytes: memory.subarray(0, (end - start) * 4) };
 };
 
@@ -100,7 +101,7 @@ export const tellRecords = (mailbox: Mailbox, to: Address, bytes: Uint8Array): U
   if (bytes.length > RECORDS_BYTES_MAX) throw new RangeError(`${bytes.length} bytes of records`);
   const { i32 } = desk;
   const end = bytes.length / 4;
-  desk.u8.set(bytes);
+  copyInto(desk.u8, bytes);
   out.deadline = 0;
   for (let at = 0; at < end; ) {
     const words = wordsAt(protocol, at, end);
