@@ -48,6 +48,8 @@ export class Snapshots implements Copier {
   private readonly host: Host;
   /** False for stand-ins and keepers, whose messages nobody changes. */
   readonly isNeeded: boolean;
+  /** How many messages have been taken. Every message that is kept beyond the call that sends it is among them. */
+  count = 0;
   /** The copies for the message that is being taken. */
   private taken: Copy[] | undefined;
   /** The newest copy of each large value. One that is sent to several actors is kept once, and takes one slab if it is `shared`. */
@@ -61,6 +63,7 @@ export class Snapshots implements Copier {
 
   /** Throws as writing the message would. `to` is given for an answer. */
   take<M extends object>(lane: Lane, by: Protocol, given: M, to?: ReplyTo<unknown>): Snapshot<M> {
+    this.count++;
     if (!this.isNeeded) checkFit(lane, by, given, to?.kind);
     const message = this.isNeeded ? by.snapshot(lane, given, this, to?.kind) : given;
     const copies = this.taken;

@@ -50,3 +50,11 @@ export const giveBackBlobs = (fields: Fields, message: object): void => {
 /** The blobs that are decoded from the result are views of a large body instead of copies, because that is how a Buffer slices. */
 export const lent = (body: Uint8Array): Uint8Array =>
   isLargeBuffer(body) ? Buffer.from(body.buffer) : body;
+
+/** Frees the body of a received item whose message will not be written again. The flight recorder still holds the item. */
+export const giveBackLent = (item: { readonly body: Uint8Array }): void => {
+  const { body } = item;
+  if (!isLargeBuffer(body)) return;
+  Reflect.set(item, 'body', FREED);
+  giveBack(body);
+};

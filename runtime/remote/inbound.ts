@@ -2,7 +2,7 @@
 import type { Field } from '#native/lanes/fields.ts';
 import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
-import { lent } from './buffers.ts';
+import { giveBackLent, lent, SMALL_BYTES } from './buffers.ts';
 import { logMisfit, tellOrDrop } from './misfits.ts';
 import { PassingOn } from './passing-on.ts';
 import { tellRecords, tellsIn } from './records.ts';
@@ -32,7 +32,8 @@ export const passOn = ({ me, way, said, mailbox }: Life, to: number, fx: Fx): vo
   for (let next = own.next(); next !== undefined; next = own.next()) {
     const { item, message } = next;
     const { n } = item;
-    const resume = { kind: '\0confirmed', n, to };
+    const lender = item.body.length < SMALL_BYTES ? undefined : item;
+    const resume = { kind: '\0confirmed', n, to, lender };
     const { pending } = mailbox!.deliveries;
     try {
       fx.deliver(way.here(to), message as never, n, resume as never);
@@ -98,9 +99,12 @@ const say = (life: Life, own: Own & { kind: '\0say' }, fx: Fx): void => {
   const message = fields as { kind: string };
   message.kind = layout.kind;
   if (item.what === 'deliver') return deliver(life, to, item, message, fx);
+  const { snapshots } = life.mailbox!;
+  const { count } = snapshots;
   if (item.what === 'tell') tellOrDrop(life.mailbox!, way.here(to), message);
   else ask(life, to, item, message, fx);
   way.taken(to, item);
+  if (snapshots.count === count) giveBackLent(item);
 };
 
 /** Forwards a batch of records. If the mailbox fills up, the remaining records wait in order. */

@@ -10,7 +10,7 @@ import type { Declined } from '../mailbox/declining.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Received } from '../mailbox/message.ts';
 import { SmallMap } from '../mailbox/small-map.ts';
-import { forOneFrame, giveBackBlobs, lent, SMALL_BYTES } from './buffers.ts';
+import { forOneFrame, giveBackBlobs, giveBackLent, lent, SMALL_BYTES } from './buffers.ts';
 import { forward, imported, passOn } from './inbound.ts';
 import { logMisfit } from './misfits.ts';
 import type { Arrived, Fx, Life, Own, Way } from './way.ts';
@@ -119,8 +119,11 @@ const reply = (life: Life, own: Own & Arrived, fx: Fx): void => {
     if (fields === undefined) return;
   }
   questions.delete(n);
+  const { snapshots } = mailbox!;
+  const { count } = snapshots;
   try {
     fx.reply(question.replyTo, fields);
+    if (snapshots.count === count) giveBackLent(own.item);
   } catch (error) {
     logMisfit(mailbox!, error, 'an answer');
     mailbox!.fx.decline(question.replyTo, 'mailbox-full');
@@ -215,7 +218,8 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
       return way.send(plainItem('answer', to, { to: me, kind: item.kind, n: item.n, trace, body }));
     }
     case '\0confirmed': {
-      const { n, to, result } = own;
+      const { n, to, lender, result } = own;
+      if (lender !== undefined) giveBackLent(lender);
       const said = life.said.get(to)!;
       said.ended();
       passOn(life, to, fx);

@@ -71,6 +71,8 @@ export type Own =
       readonly kind: '\0confirmed';
       readonly n: number;
       readonly to: number;
+      /** The delivery's item, if its message has views of the body. */
+      readonly lender: Item | undefined;
       readonly result: DeliveryOutcome;
     }
   | { readonly kind: '\0given-up'; readonly n: number; readonly from: number }

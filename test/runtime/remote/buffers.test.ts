@@ -11,6 +11,7 @@ import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { far, near, sumsOf } from './mirror.ts';
 import { nodesOf } from './pair.ts';
 
+const RESTARTS = { intensity: { restarts: 1000 }, backoff: { firstMs: 1, mostMs: 1 } };
 const large = () => new Uint8Array(SMALL_BYTES).fill(7);
 
 test('only a large blob with memory of its own is freed, and the message can still be copied', () => {
@@ -56,41 +57,61 @@ test('a large blob among small items is copied once, and keeps nothing else in m
   expect(data.buffer.byteLength).toBe(body.length);
 });
 
-test('messages and answers of all sizes arrive whole between two nodes (seed 15)', async () => {
+const SIZES = [0, 100, SMALL_BYTES, 40_000, 300_000, KEPT_BYTES];
+const rng = random(15);
+const bytesOf = (sizes: readonly number[]) => {
+  const filler = Uint8Array.from({ length: 251 }, () => rng.int(0, 255));
+  return new Uint8Array(Buffer.alloc(rng.pick(sizes), filler));
+};
+
+const openMirrors = async () => {
   const module = new URL('./mirror.ts', import.meta.url);
-  const children = Object.entries({ near: 'home', far: 'away' }).map(([name, at]) => ({
-    ...{ name, at, module, actor: 'mirror' },
-  }));
-  const logged: Record<string, unknown> = {};
-  const watch = (event: RuntimeEvent): void => {
-    if (event.kind === 'log' && 'sums' in event.fields)
-      logged[`${event.text} ${event.fields.n}`] = event.fields.sums;
-  };
-  const start = await nodesOf(['home', 'away']);
-  const tree = { children, at: 'home' };
-  const [home] = await Promise.all([start('home', tree), start('away', tree, watch)]);
-  const rng = random(15);
-  const SIZES = [0, 100, SMALL_BYTES, 40_000, 300_000, KEPT_BYTES];
-  const bytes = (sizes: readonly number[]) => {
-    const filler = Uint8Array.from({ length: 251 }, () => rng.int(0, 255));
-    return new Uint8Array(Buffer.alloc(rng.pick(sizes), filler));
-  };
+  const children = [
+    { name: 'near', at: 'home', module, actor: 'mirror' },
+    { name: 'far', at: 'away', module, actor: 'mirror' },
+  ];
   const messages = Array.from({ length: 20 }, (_, k) => ({
-    ...{ n: k + 1, whole: bytes([...SIZES, 2 << 20]), view: bytes(SIZES) },
-    parts: [bytes(SIZES), bytes(SIZES)],
+    ...{ n: k + 1, whole: bytesOf([...SIZES, 2 << 20]), view: bytesOf(SIZES) },
+    parts: [bytesOf(SIZES), bytesOf(SIZES)],
   }));
+  const sums = messages.map(sumsOf);
+  const [handled, faults] = [new Set<string>(), [] as string[]];
+  const watch = (event: RuntimeEvent): void => {
+    // The use of a freed buffer may crash a stand-in, which a repeated delivery would hide.
+    if (event.kind === 'crash' && event.crash.path !== 'far') faults.push(event.crash.error);
+    if (event.kind !== 'log' || !('sums' in event.fields)) return;
+    const what = `${event.text} ${event.fields.n}`;
+    handled.add(what);
+    if (`${event.fields.sums}` !== `${sums[Number(event.fields.n) - 1]}`) faults.push(what);
+  };
+  // With so few slabs, some messages and answers have to wait in their stand-ins, and others do not.
+  const tree = { children, at: 'home', slabs: { count: 8, bytes: KEPT_BYTES }, ...RESTARTS };
+  const start = await nodesOf(['home', 'away']);
+  const [home] = await Promise.all([start('home', tree, watch), start('away', tree, watch)]);
   await until(async () => (await home.ask(far, { kind: 'reflect', ...messages[0]! })).ok);
+  return { home, messages, sums, handled, faults };
+};
+
+test('messages and answers of all sizes arrive whole between two nodes (seed 15)', async () => {
+  const { home, messages, sums, handled, faults } = await openMirrors();
   const answers = await Promise.all(
     messages.flatMap((message) => [
       home.ask(far, { kind: 'reflect', ...message }, PATIENCE_MS),
       home.ask(near, { kind: 'relay', ...message }, PATIENCE_MS),
     ]),
   );
-  const sums = messages.map(sumsOf);
   expect(answers.map((answer) => (answer.ok ? sumsOf(answer.value) : answer))).toEqual(
     sums.flatMap((one) => [one, one]),
   );
-  await until(() => Object.keys(logged).length === 2 * messages.length);
-  for (const kind of ['note', 'job'])
-    expect(messages.map(({ n }) => logged[`${kind} ${n}`])).toEqual(sums);
+  await until(() => handled.size === 2 * messages.length);
+  expect(faults).toEqual([]);
+});
+
+test('large deliveries are repeated whole to a receiver that crashes (seed 15)', async () => {
+  const { home, messages, handled, faults } = await openMirrors();
+  const outcomes = await Promise.all(
+    messages.map((message) => home.deliver(far, { kind: 'trap', ...message }, PATIENCE_MS)),
+  );
+  await until(() => handled.size === messages.length);
+  expect([outcomes.filter(({ ok }) => !ok), faults]).toEqual([[], []]);
 });

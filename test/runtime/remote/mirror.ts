@@ -16,6 +16,8 @@ const fields = { n: u32, whole: blob, view: shared, parts: list(blob) };
 export const mirror = address('mirror', {
   note: fields,
   job: delivery(fields),
+  /** The first time, its receiver takes it without confirming, and crashes in a later step. */
+  trap: delivery(fields),
   reflect: question(fields, fields),
   relay: question(fields, fields),
 });
@@ -24,6 +26,8 @@ export const [near, far] = [at(mirror, '.near'), at(mirror, '.far')];
 type Fields = { whole: Uint8Array; view: Uint8Array; parts: readonly Uint8Array[] };
 export const sumsOf = ({ whole, view, parts }: Fields): number[] =>
   [whole, view, ...parts].map((bytes) => crc32(bytes));
+
+const sprung = new Set<number>();
 
 export default defineActor({
   self: mirror,
@@ -41,8 +45,13 @@ export default defineActor({
         const resume = { kind: 'reflected', asker: replyTo };
         return fx.ask(far, { kind: 'reflect', ...given }, resume, Number.POSITIVE_INFINITY);
       }
+      if (kind === 'fall') throw new Error('trapped');
+      if (kind === 'trap' && !sprung.has(given.n)) {
+        sprung.add(given.n);
+        return fx.after(0, { kind: 'fall' });
+      }
       fx.log('info', kind, { n: given.n, sums: sumsOf(given) });
-      if (kind === 'job') fx.confirm(job);
+      if (job !== undefined) fx.confirm(job);
     },
   },
 });
