@@ -1,5 +1,5 @@
 /** Why records of an exporter are skipped, and the remedy for each cause. */
-import type { Said } from './record.ts';
+import { isTimeSpan, type Said } from './record.ts';
 
 const ENDS_AHEAD =
   "records are skipped whose flows end after their export time: set the exporter's clock, and restart it";
@@ -26,6 +26,6 @@ export const NO_ROOM =
 /** Explains why `recordOf` rejected a record. */
 export const whyRefused = ({ firstUs, lastUs, protocol }: Said, untilUs: number): string => {
   if (lastUs > untilUs) return ENDS_AHEAD;
-  if (!(firstUs > 0 && firstUs <= lastUs)) return ENDS_FIRST;
+  if (!isTimeSpan(firstUs, lastUs)) return ENDS_FIRST;
   return Number.isNaN(protocol) ? NO_PROTOCOL : IMPOSSIBLE;
 };

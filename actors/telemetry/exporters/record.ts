@@ -143,13 +143,17 @@ const isPossible = ({ packets, bytes }: Way): boolean =>
 
 const isWithin = (value: number, max: number): boolean => !(value > max);
 
+/** Whether a flow can begin and end at these times. A start within the first microsecond could be rounded to 0, which means no time. */
+export const isTimeSpan = (firstUs: number, lastUs: number): boolean =>
+  firstUs >= 1 && firstUs <= lastUs;
+
 /**
  * Validates the values and builds a record that shares their address memory. Returns undefined for an impossible flow, such as one
  * that ends after its export time, `untilUs`.
  */
 export const recordOf = (said: Said, untilUs: number): FlowRecord | undefined => {
   const { firstUs, lastUs, protocol, sourcePort, destinationPort, forward, backward } = said;
-  if (!(firstUs >= 1 && firstUs <= lastUs && lastUs <= untilUs)) return undefined;
+  if (!(isTimeSpan(firstUs, lastUs) && lastUs <= untilUs)) return undefined;
   // A log has no export time to limit a damaged duration, and an infinite end could not be saved in its position.
   if (lastUs > Number.MAX_SAFE_INTEGER) return undefined;
   if (!(protocol >= 0 && protocol <= 255)) return undefined;

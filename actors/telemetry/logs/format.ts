@@ -3,7 +3,13 @@
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
 import { textOfValue } from '#proto/text.ts';
-import { ADDRESSES_BYTES, type FlowRecord, recordOf, type Way } from '../exporters/record.ts';
+import {
+  ADDRESSES_BYTES,
+  type FlowRecord,
+  isTimeSpan,
+  recordOf,
+  type Way,
+} from '../exporters/record.ts';
 
 export type Fields = { readonly [name: string]: unknown };
 
@@ -130,7 +136,7 @@ export const flowOf = (connection: Connection): Told => {
   const [from, to] = isTurned ? [server, client] : [client, server];
   const addresses = addressesOf(from.address, to.address);
   if ('fault' in addresses) return addresses;
-  if (!(firstUs > 0 && lastUs >= firstUs)) return timeFault(time);
+  if (!isTimeSpan(firstUs, lastUs)) return timeFault(time);
   const record = recordOf(
     {
       ...{ addresses, protocol, icmp, firstUs, lastUs, flagsTold },
