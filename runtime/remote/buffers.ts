@@ -3,11 +3,10 @@
  * heap for every few megabytes that pass.
  */
 import type { Fields } from '#native/lanes/fields.ts';
+import { EMPTY } from '#proto/bytes.ts';
 
 /** Below this size, allocating a buffer is cheaper than reusing it or freeing it explicitly. */
 export const SMALL_BYTES = 4096;
-
-const FREED = new Uint8Array();
 
 /** Whether the bytes are large and fill their buffer, so that they are no slice of memory that has other uses. */
 const isLargeBuffer = (bytes: Uint8Array): bytes is Uint8Array<ArrayBuffer> =>
@@ -42,7 +41,7 @@ export const giveBackBlobs = (fields: Fields, message: object): void => {
     const isBlob = fields[name]?.code === 'blob' && value instanceof Uint8Array;
     if (!isBlob || !isLargeBuffer(value)) continue;
     // The flight recorder still holds the message, and a crash report could not copy a freed buffer.
-    Reflect.set(message, name, FREED);
+    Reflect.set(message, name, EMPTY);
     giveBack(value);
   }
 };
@@ -55,6 +54,6 @@ export const lent = (body: Uint8Array): Uint8Array =>
 export const giveBackLent = (item: { readonly body: Uint8Array }): void => {
   const { body } = item;
   if (!isLargeBuffer(body)) return;
-  Reflect.set(item, 'body', FREED);
+  Reflect.set(item, 'body', EMPTY);
   giveBack(body);
 };

@@ -2,6 +2,7 @@
  * Lends blocks of shared memory and takes them back for the next use. The garbage collector does not see how large
  * shared memory is, so a new block for each batch would pile up.
  */
+import { copyInto } from '#native/lanes/copying.ts';
 
 export type Lent = {
   /** A copy of the input in shared memory. */
@@ -18,7 +19,7 @@ export const sharedBlocks = (keptMax: number) => {
       const at = free.findIndex((block) => block.byteLength >= bytes.length);
       const block = at < 0 ? new SharedArrayBuffer(bytes.length) : free.splice(at, 1)[0]!;
       const copy = new Uint8Array(block, 0, bytes.length);
-      copy.set(bytes);
+      copyInto(copy, bytes);
       const giveBack = (): void => {
         free.push(block);
         // The largest blocks are kept, because later batches are most likely to fit into them.

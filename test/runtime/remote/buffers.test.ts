@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { blob, type RuntimeEvent, shared, struct } from '#runtime/library.ts';
 import { forOneFrame, giveBackBlobs, lent, SMALL_BYTES } from '#runtime/remote/buffers.ts';
 import { framed, framesFrom, KEPT_BYTES } from '#runtime/remote/frames.ts';
-import { Outgoing } from '#runtime/remote/outgoing.ts';
+import { HEADER_BYTES, Outgoing } from '#runtime/remote/outgoing.ts';
 import { fieldsFrom, itemsFrom, itemsTo, plainItem } from '#runtime/remote/wire.ts';
 import { until } from '#test/kit/actors/system.ts';
-import { random } from '#test/kit/simulator/random.ts';
+import { type Random, random } from '#test/kit/simulator/random.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { far, near, sumsOf } from './mirror.ts';
 import { nodesOf } from './pair.ts';
@@ -30,7 +30,7 @@ test('a body is freed once it is in its frame, but only if it was meant for one'
   const [once, kept] = [forOneFrame(large()), large()];
   const sent: Uint8Array[] = [];
   const outgoing = new Outgoing(
-    (frame) => sent.push(...itemsFrom(frame, 9).map(({ body }) => body)),
+    (frame) => sent.push(...itemsFrom(frame, HEADER_BYTES).map(({ body }) => body)),
     () => {},
   );
   for (const body of [once, kept]) outgoing.post(plainItem('ask', 1, { body }));
@@ -58,8 +58,7 @@ test('a large blob among small items is copied once, and keeps nothing else in m
 });
 
 const SIZES = [0, 100, SMALL_BYTES, 40_000, 300_000, KEPT_BYTES];
-const rng = random(15);
-const bytesOf = (sizes: readonly number[]) => {
+const bytesOf = (rng: Random, sizes: readonly number[]) => {
   const filler = Uint8Array.from({ length: 251 }, () => rng.int(0, 255));
   return new Uint8Array(Buffer.alloc(rng.pick(sizes), filler));
 };
@@ -70,9 +69,10 @@ const openMirrors = async () => {
     { name: 'near', at: 'home', module, actor: 'mirror' },
     { name: 'far', at: 'away', module, actor: 'mirror' },
   ];
+  const rng = random(15);
   const messages = Array.from({ length: 20 }, (_, k) => ({
-    ...{ n: k + 1, whole: bytesOf([...SIZES, 2 << 20]), view: bytesOf(SIZES) },
-    parts: [bytesOf(SIZES), bytesOf(SIZES)],
+    ...{ n: k + 1, whole: bytesOf(rng, [...SIZES, 2 << 20]), view: bytesOf(rng, SIZES) },
+    parts: [bytesOf(rng, SIZES), bytesOf(rng, SIZES)],
   }));
   const sums = messages.map(sumsOf);
   const [handled, faults] = [new Set<string>(), [] as string[]];
