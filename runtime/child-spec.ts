@@ -86,8 +86,12 @@ const actorOf = (options: ActorOptions, where: string): ChildSpec => {
   return poolOf(spec, { ...shape, ...asked, ...(by === undefined ? {} : { by }) });
 };
 
-export const childOf = (options: ChildOptions, above: string): ChildSpec => {
-  const where = above === '' ? options.name : `${above}.${options.name}`;
+/** `position` names a child that has no name. */
+export const childOf = (options: ChildOptions, above: string, position = 'child'): ChildSpec => {
+  const name = options?.name ?? position;
+  const where = above === '' ? name : `${above}.${name}`;
+  if (typeof options !== 'object' || options === null)
+    throw new TypeError(`${where}: expected an actor or a group, not ${String(options)}`);
   return 'children' in options ? groupOf(options, where) : actorOf(options, where);
 };
 
@@ -99,7 +103,9 @@ export const groupOf = (options: GroupOptions, where: string): SupervisorSpec =>
     at,
     ...checked
   } = parsed(groupLine, { ...line, children: [{}] }, where || 'root');
-  const specs = children.map((child) => childOf(child, where));
+  if (!Array.isArray(children))
+    throw new TypeError(`${where || 'root'}: \`children\` must be an array of actors and groups`);
+  const specs = children.map((child, k) => childOf(child, where, `children[${k}]`));
   const asked = deciderOf(decider, where || 'root');
   return {
     ...{ kind: 'supervisor', ...checked, ...asked, children: specs },

@@ -176,7 +176,7 @@ export type AnswerTo<D extends Declaration, K extends keyof D> =
   D[K] extends Question<Fields, infer A> ? Body<A> : never;
 
 /** A plain message may have a field named `answer` or `deliver`, and a set of fields may have one named `code`. */
-const isField = (value: Field<unknown> | Fields): boolean => typeof value.code === 'string';
+export const isField = (value: Field<unknown> | Fields): boolean => typeof value?.code === 'string';
 
 export const isQuestion = (d: Declared): d is Question<Fields, Fields> =>
   'answer' in d && !isField(d.answer);

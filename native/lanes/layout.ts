@@ -323,12 +323,13 @@ const generate = (declaration: Declaration): Protocol => {
     snapshots += `case ${k}:{${answer.snapshot('')}}`;
     cases.receiveReply += `case ${k}:{${answer.read('')}}`;
   });
+  const known = JSON.stringify(` of this actor, whose kinds are ${kinds.join(', ') || 'none'}`);
   const make = (signature: string, head: string, on: string, body: string, named = on) =>
     new Function(
       'H',
       'F',
       `'use strict';return (${signature})=>{${head}switch(${on}){${body}` +
-        `default:throw new TypeError('no message '+${named}+' of this actor')}}`,
+        `default:throw new TypeError('no message '+${named}+${known})}}`,
     )(codecs, items);
   // With a switch over `m.kind` itself, V8 would read the fields of one kind as if the message might be of any other.
   const numbering = `const c=m.kind;let k=-1;switch(c){${cases.number}}`;

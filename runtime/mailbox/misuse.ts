@@ -1,17 +1,11 @@
 /** Refuses or warns of mistakes in a core, above all the ways of sending that the types forbid, for programs that no compiler checks. */
 import { types } from 'node:util';
-import {
-  type Declaration,
-  type Field,
-  type Fields,
-  fieldsOf,
-  isDelivery,
-  isQuestion,
-} from '#native/lanes/fields.ts';
+import { type Declaration, isDelivery, isQuestion } from '#native/lanes/fields.ts';
 import { oncePer } from '#proto/once-per.ts';
 import type { Address } from '../actor.ts';
 import { isPlain } from '../flight/clone.ts';
 import type { ActorContext } from './actor-context.ts';
+import { declarationFaults } from './declaration-faults.ts';
 import type { Host } from './host.ts';
 
 export type Verb = 'tell' | 'ask' | 'deliver';
@@ -87,28 +81,17 @@ export const warnOfGenerator = (
   warnOnce(host, mailbox, text);
 };
 
-const wrapsShared = ({ item, fields = {} }: Field<unknown>): boolean =>
-  [item, ...Object.values(fields)].some(
-    (one) => one && (one.code === 'shared' || wrapsShared(one)),
-  );
-
-const wrappersIn = (kind: string, fields: Fields): readonly string[] =>
-  Object.entries(fields).flatMap(([name, field]) => (wrapsShared(field) ? `${kind}.${name}` : []));
-
-const wrappersOf = oncePer((declaration: Declaration): readonly string[] =>
-  Object.entries(declaration).flatMap(([kind, declared]) => [
-    ...wrappersIn(kind, fieldsOf(declared)),
-    ...(isQuestion(declared) ? wrappersIn(`${kind}.answer`, declared.answer) : []),
-  ]),
-);
-
 /** The actor is not refused, because its other messages work. */
-export const warnOfNestedShared = (host: Host, mailbox: ActorContext): void => {
+export const warnOfDeclaration = (host: Host, mailbox: ActorContext): void => {
   const { name, declaration } = mailbox.actor.self;
-  for (const field of wrappersOf(declaration)) {
-    const text = `${field} of ${name} has \`shared\` within another field, so sending it throws: use \`blob\` there`;
-    warnOnce(host, mailbox, text);
-  }
+  for (const { where, text } of declarationFaults(declaration))
+    warnOnce(host, mailbox, `${where} of ${name} ${text}`);
+};
+
+/** Node runs such a timer after a millisecond. Those who know `setTimeout` may have given the message first. */
+export const warnOfDelay = (host: Host, mailbox: ActorContext, call: 'after' | 'every'): void => {
+  const text = `the first argument of fx.${call} in ${mailbox.actor.self.name} is no number of milliseconds, so the timer fires at once`;
+  warnOnce(host, mailbox, text);
 };
 
 const HANDLERS = ['start', 'step', 'drain'] as const;

@@ -30,7 +30,14 @@ import type { OutEnvelope } from './envelope.ts';
 import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Message } from './message.ts';
-import { checkVerb, plainText, warnOfGenerator, warnOnce, wrongArgument } from './misuse.ts';
+import {
+  checkVerb,
+  plainText,
+  warnOfDelay,
+  warnOfGenerator,
+  warnOnce,
+  wrongArgument,
+} from './misuse.ts';
 import type { OwnMessages } from './own-messages.ts';
 import { PROGRAM } from './program-questions.ts';
 import type { Receipts } from './receipts.ts';
@@ -203,6 +210,7 @@ export class Sink {
   }
 
   after(delayMs: number, message: Message, key?: string): void {
+    if (Number.isNaN(Number(delayMs))) warnOfDelay(this.host, this.mailbox, 'after');
     const trace = this.mailbox.rootless ? undefined : this.out.trace();
     this.mailbox.timers.after(delayMs, key, (ticket) =>
       this.mailbox.own({ message, trace, cause: CAUSE.timer, ticket }),
@@ -210,6 +218,7 @@ export class Sink {
   }
 
   every(periodMs: number, message: Message, key: string): void {
+    if (Number.isNaN(Number(periodMs))) warnOfDelay(this.host, this.mailbox, 'every');
     this.mailbox.timers.every(periodMs, key, (ticket) =>
       this.mailbox.own({ message, trace: undefined, cause: CAUSE.timer, ticket }),
     );

@@ -17,8 +17,12 @@ const withDecider = <G extends { readonly decider?: GroupOptions['decider'] }>(g
 
 /** Converts module URLs to strings, because a URL object cannot be sent to another thread. */
 const sendable = <C extends ChildOptions>(child: C): C => {
-  if ('children' in child)
-    return { ...withDecider(child as C & GroupOptions), children: child.children.map(sendable) };
+  if (typeof child !== 'object' || child === null) return child; // The start names this fault.
+  if ('children' in child) {
+    const { children } = child;
+    const copies = Array.isArray(children) ? children.map(sendable) : children;
+    return { ...withDecider(child as C & GroupOptions), children: copies };
+  }
   const { module, pool } = child;
   return {
     ...child,
@@ -45,7 +49,7 @@ export const wantedOf = ({ name, declaration }: Address): Wanted => ({
 
 /** Plain JavaScript can leave out either argument of a start. */
 export const checkStart = (of: Address, child: StartedLine): void => {
-  if (of && child) return;
+  if (of && child && typeof child === 'object') return;
   throw new TypeError("start needs an address and a child, such as { name: 'worker-1', module }");
 };
 

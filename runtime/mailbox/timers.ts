@@ -127,7 +127,8 @@ export class Timers {
   }
 
   private wait(entry: Entry, delayMs: number, done: () => void): void {
-    const partMs = Math.min(delayMs, TIMER_MS_MAX);
+    // Node prints a warning for the negative delay of a timer that is overdue.
+    const partMs = delayMs > 0 ? Math.min(delayMs, TIMER_MS_MAX) : 0;
     entry.dueMs = monotonicMs() + partMs;
     if (entry.dueMs < this.soonestMs) this.soonestMs = entry.dueMs;
     entry.timer = setTimeout(() => {

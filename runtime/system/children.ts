@@ -95,6 +95,10 @@ export class Children {
     // A pool takes no further children, so those of its members join the group around it.
     const pool = this.population.census.memberAt(from)?.place.pool;
     const { under = parentOf(pool?.path ?? from) } = child;
+    if (typeof under !== 'string') {
+      const reason = "`under` must be the path of a group, such as 'customers'";
+      return { ...err('failed' as const), reason };
+    }
     const path = joinPath(under, child.name);
     const before = this.lineAt(path);
     // Watchers and the program hear of a permanent end before supervision reports it here.
@@ -201,6 +205,7 @@ export class Children {
     if (line.members.length === 0) return { begun: Promise.resolve() };
     begun.catch(() => {}); // If the loading fails as well, the loading error is reported.
     const addressed = line.members.filter((m) => m.place.actor === of.name);
+    if (of.name === undefined) throw new TypeError('the first argument of start is not an address');
     if (addressed.length === 0) throw new TypeError(`${line.path} has no ${of.name}`);
     await this.population.welcome(line.members, () => this.checkWanted(line), line.stopped.promise);
     this.checkWanted(line);

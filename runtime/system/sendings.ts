@@ -16,7 +16,7 @@ import type { Sending } from './thread.ts';
 
 const isService = (to: Address | ServiceKey): to is ServiceKey => 'service' in to;
 
-const sendsOf = ({ sends }: Actor, config: unknown): Sends =>
+export const sendsOf = ({ sends }: Actor, config: unknown): Sends =>
   typeof sends === 'function' ? sends(config) : sends;
 
 /** Finds out which settings `sends` reads, by calling it with a copy whose properties record their use. */

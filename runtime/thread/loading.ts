@@ -6,6 +6,7 @@ import { placed } from '../own-place.ts';
 import { type ActorPlace, ownPlaceOf } from '../system/directory.ts';
 import { layoutsOf, sendingsOf, settingsReadBy } from '../system/sendings.ts';
 import type { Protocol, Resident, Sending } from '../system/thread.ts';
+import { checkDefinition, checkMessages } from './definition.ts';
 import { defaultOf, explained } from './importing.ts';
 import { withDeadline } from './port.ts';
 
@@ -24,7 +25,7 @@ export const preload = async (url: string): Promise<void> => {
   for (const to of actor.sends) compile(to.declaration);
 };
 
-/** Rejects with a TypeError that names the actor if its module exports no actor, or its settings are wrong. */
+/** Rejects with a TypeError that names the actor if its module exports no actor, or its definition or settings are wrong. */
 export const loadAll = async (
   residents: readonly Resident[],
   places: readonly ActorPlace[],
@@ -72,6 +73,7 @@ const load = async (given: Resident, places: readonly ActorPlace[]): Promise<Loa
   if (module?.core === undefined) {
     throw new TypeError(`${path}: ${given.module} exports no actor by default (defineActor)`);
   }
+  checkDefinition(module, path);
   const { keeps } = given;
   const actor = keeps
     ? (await import('../durable/actor.ts')).keeperOf(module, keeps, places)
@@ -95,18 +97,19 @@ export const protocolOf = ({ resident, actor }: Loaded): Protocol => ({
   sendsBy: resident.rawConfig ? [] : settingsReadBy(actor, resident.config),
 });
 
-/** The sendings that the loaded actors declare. */
+/** The sendings that the loaded actors declare. Throws a TypeError that names an actor whose messages are wrong. */
 export const sendingsOfAll = (
   loaded: readonly Loaded[],
   places: readonly ActorPlace[],
 ): readonly Sending[] =>
-  loaded.flatMap(({ resident, actor }) =>
-    sendingsOf(places[resident.index]!, actor, resident.config),
-  );
+  loaded.flatMap(({ resident: { index, config }, actor }) => {
+    checkMessages(actor, config, places[index]!.path);
+    return sendingsOf(places[index]!, actor, config);
+  });
 
 const checked = async (actor: Actor, given: unknown, path: string): Promise<unknown> => {
   if (actor.config === undefined) {
-    if (Object.keys(given as object).length === 0) return given;
+    if (Object.keys(given ?? {}).length === 0) return given;
     throw new TypeError(`${path}.config: the actor takes no settings (defineActor has no config)`);
   }
   const result = actor.config.safeParse(given);

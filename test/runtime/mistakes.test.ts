@@ -1,7 +1,8 @@
 /** Mistakes that only the compiler would otherwise catch are named to the sender, and harm no other actor. */
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { address, type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
 import { warnOnce } from '#runtime/mailbox/misuse.ts';
+import { Timers } from '#runtime/mailbox/timers.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from './driver.ts';
@@ -254,4 +255,46 @@ test('a start without a child, or with its two arguments in one, says what it ne
   for (const given of [[scripted], [lineOf('alone')], [undefined, lineOf('alone')]]) {
     await expect(start(...given)).rejects.toThrow('start needs an address and a child');
   }
+});
+
+test('a timer without a delay is warned of', async () => {
+  await system.start(scripted, lineOf('timing'));
+  await run(system, 'timing', ({ fx }) => {
+    fx.after('600000', { kind: 'tick' }, 'text');
+    fx.after(-5, { kind: 'tick' }, 'overdue');
+    fx.log('info', 'fine');
+    fx.after({ kind: 'tick' }, 1000, 'swapped');
+    fx.every(undefined, { kind: 'tick' }, 'unset');
+    for (const key of ['text', 'overdue', 'swapped', 'unset']) fx.cancel(key);
+    fx.log('info', 'done');
+  });
+  await until(() => warningsOf('timing').includes('done'));
+  expect(warningsOf('timing')).toEqual([
+    'fine',
+    'the first argument of fx.after in scripted is no number of milliseconds, so the timer fires at once',
+    'the first argument of fx.every in scripted is no number of milliseconds, so the timer fires at once',
+    'done',
+  ]);
+});
+
+test('an overdue timer gives Node no delay that it would print a warning for', () => {
+  const timers = new Timers(() => {});
+  const set = vi.spyOn(globalThis, 'setTimeout');
+  onTestFinished(() => set.mockRestore());
+  timers.after(-5, undefined, () => {});
+  timers.clear();
+  expect(set.mock.calls.map(([, delayMs]) => delayMs)).toEqual([0]);
+});
+
+test('an actor learns from the result of its start that a group has a wrong child', async () => {
+  await system.start(scripted, lineOf('founder'));
+  await run(system, 'founder', ({ fx, to }) => {
+    fx.start(to('host'), { name: 'odd', children: [false] }, { kind: 'tried' });
+    fx.start(to('host'), { name: 'odder', children: undefined }, { kind: 'tried' });
+  });
+  await until(() => warningsOf('founder').length === 2);
+  expect(warningsOf('founder').toSorted()).toEqual([
+    'odd.children[0]: expected an actor or a group, not false',
+    'odder: `children` must be an array of actors and groups',
+  ]);
 });
