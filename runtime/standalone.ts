@@ -14,6 +14,7 @@ import type { NodesOptions } from './remote/nodes.ts';
 import type { ShutdownPhase, SystemSpec } from './spec.ts';
 import { checkDuration } from './system/quiescence.ts';
 import { type System, startSystem as startSpec } from './system.ts';
+import { type TuningOptions, tuningOf } from './system-options.ts';
 import { nodeSection } from './topology/sections.ts';
 import { openReporter } from './unwatched.ts';
 
@@ -22,25 +23,8 @@ export type SystemOptions = Omit<
   'name' | 'concurrency' | 'restart' | 'significant' | 'start'
 > &
   NodesOptions &
-  Partial<
-    Pick<
-      SystemSpec,
-      | 'lanes'
-      | 'slabs'
-      | 'spinUs'
-      | 'silentMs'
-      | 'settleMs'
-      | 'memoryMb'
-      | 'offHeapMb'
-      | 'spares'
-      | 'waitsFor'
-      | 'codeCache'
-      | 'seed'
-      | 'trace'
-      | 'flightMessages'
-      | 'otlp'
-    >
-  > & {
+  TuningOptions &
+  Pick<SystemSpec, 'settleMs' | 'waitsFor'> & {
     /** The brokers of durable mailboxes that have a topic. */
     readonly kafka?: KafkaOptions | undefined;
     /** Name of the node (default `local`). */
@@ -62,47 +46,18 @@ const OPTIONS: { readonly [option in keyof SystemOptions]-?: true } = {
   ...{ name: true, dataDir: true, shutdown: true, settleMs: true, controlSocket: true },
 };
 
-/** An unknown option is not refused, because programs that have always passed one must still start. */
-const optionWarnings = (options: SystemOptions): RuntimeEvent[] =>
-  Object.keys(options)
-    .filter((option) => !Object.hasOwn(OPTIONS, option))
-    .map((option) => {
-      const text = `startSystem has no option ${option}`;
-      return { kind: 'log', path: '', level: 'warn', text, fields: {}, atMs: unixMs() };
-    });
-
-/** No thread can start with less, and V8 ends the whole process if not even its own objects fit. */
-const HEAP_MIN_MB = 8;
-
-const checkHeap = (memoryMb: number | undefined): void => {
-  if (!((memoryMb ?? HEAP_MIN_MB) < HEAP_MIN_MB)) return;
-  const remedy = "leave it out for V8's own limit";
-  throw new TypeError(`memoryMb: a thread needs at least ${HEAP_MIN_MB} MiB; ${remedy}`);
-};
-
-/** Only values with which no actor could run are refused, because programs that have passed other odd ones must still start. */
-const checkLimits = ({ offHeapMb, flightMessages, slabs }: SystemOptions): void => {
-  const reserve = slabs?.reserve ?? 0;
-  if (!Number.isInteger(reserve) || reserve < 0) {
-    throw new TypeError(`slabs.reserve: expected a number of blocks, not ${reserve}`);
-  }
-  if (offHeapMb !== undefined && !(offHeapMb > 0)) {
-    const remedy = 'Infinity sets no limit';
-    throw new TypeError(`offHeapMb: expected a number above 0, not ${offHeapMb}; ${remedy}`);
-  }
-  // The flight recorder rounds up to a power of two, which is no whole number up to 0.5.
-  const isFraction = flightMessages !== undefined && flightMessages > 0 && flightMessages <= 0.5;
-  if (flightMessages === Number.POSITIVE_INFINITY || isFraction) {
-    const expected = 'expected the number of messages to keep';
-    throw new TypeError(`flightMessages: ${expected}, not ${flightMessages}`);
-  }
-};
-
 /** Builds the specification. Defaults are those of a topology, except that a thread's heap has V8's own limit. */
-export const specOf = (options: SystemOptions): SystemSpec => {
+export const specOf = (
+  options: SystemOptions,
+  warn: (text: string) => void = () => {},
+): SystemSpec => {
+  // An unknown option is not refused, because programs that have always passed one must still start.
+  for (const option of Object.keys(options))
+    if (!Object.hasOwn(OPTIONS, option)) warn(`startSystem has no option ${option}`);
   const { name, dataDir, shutdown, controlSocket, kafka, ...above } = options;
   const { children, strategy, intensity, autoShutdown, backoff, decider, at, ...line } = above;
-  const { nodes: _, keyFile: __, unreachableMs: ___, ...rest } = line;
+  const { nodes: _, keyFile: __, unreachableMs: ___, ...tuned } = line;
+  const { lanes, slabs, trace, otlp, codeCache, ...rest } = tuned;
   const lines = groupOf(
     {
       ...{ name: 'root', children },
@@ -121,17 +76,16 @@ export const specOf = (options: SystemOptions): SystemSpec => {
     ...(shutdown && { shutdown }),
   };
   const node = parsed(nodeSection, given, 'system');
-  checkHeap(rest.memoryMb);
-  checkLimits(options);
+  const tuning = tuningOf(tuned, warn);
   checkDuration('settleMs', options.settleMs ?? 0);
   checkPhases(lines, node.shutdown);
   if (kafka !== undefined) parsed(kafkaOptions, kafka, 'kafka');
   const root = withMailboxes(lines, { me: node.name, kafka });
   return {
     ...rest,
-    offHeapMb: rest.offHeapMb ?? node.threads.offHeapMb,
+    ...tuning,
+    offHeapMb: tuning.offHeapMb ?? node.threads.offHeapMb,
     ...(kafka && { kafka }),
-    ...(rest.codeCache && { codeCache: path.resolve(rest.codeCache) }),
     root,
     node: {
       name: node.name,
@@ -162,7 +116,10 @@ export const startSystem = async (
   watch?: (event: RuntimeEvent) => void,
   importing: readonly string[] = [],
 ): Promise<System> => {
-  const alone = specOf(options);
+  const warnings: RuntimeEvent[] = [];
+  const alone = specOf(options, (text) =>
+    warnings.push({ kind: 'log', path: '', level: 'warn', text, fields: {}, atMs: unixMs() }),
+  );
   checkNotImporting(alone.root, importing);
   avoidExitDeadlock();
   if (alone.controlSocket) await checkSocketFree(alone.node.dataDir);
@@ -172,7 +129,7 @@ export const startSystem = async (
   const reporter = watch === undefined ? openReporter() : undefined;
   const watcher = watch ?? reporter!.watch;
   // A watcher that throws must not fail the start here, as it does not for any other event.
-  from(optionWarnings(options)).subscribe(watcher);
+  from(warnings).subscribe(watcher);
   const system = await startSpec(spec, watcher);
   reporter?.started(system);
   return system;

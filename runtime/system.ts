@@ -144,7 +144,8 @@ class Running {
     const { population, children, tells } = this;
     const around = { population, children, isStopping: (): boolean => this.supervision.halted };
     this.deliveries = new ProgramDeliveries(spec, around);
-    const { callsAt, ...calls } = programCalls(spec, population, tells, this.deliveries, children);
+    const doubts = { misfits: children.misfits, warn: (text: string) => this.log('warn', text) };
+    const { callsAt, ...calls } = programCalls(spec, population, tells, this.deliveries, doubts);
     this.calls = calls;
     this.observed = { ...around, callsAt };
     this.guests = new GuestPlaces(this.population, (text) => this.log('warn', text));

@@ -150,12 +150,24 @@ const checkFrame = ({ declaration }: Address, message: Message): void => {
   if (body.length > BODY_BYTES_MAX) throw new RangeError(`${layout.kind}: ${tooLarge(body)}`);
 };
 
+/** A deadline may be text, as it comes from the environment. The first one that is no number is warned of. */
+const askDeadlines = (warn: (text: string) => void): ((given: number | undefined) => number) => {
+  let hasWarned = false;
+  return (given) => {
+    const deadlineMs = Number(given ?? ASK_MS);
+    if (!Number.isNaN(deadlineMs)) return Math.max(0, deadlineMs);
+    if (!hasWarned) warn(`the deadline of system.ask is no number, so it is ${ASK_MS} ms`);
+    hasWarned = true;
+    return ASK_MS;
+  };
+};
+
 export const programCalls = (
   spec: SystemSpec,
   population: Population,
   tells: ProgramTells,
   deliveries: ProgramDeliveries,
-  { misfits }: Children,
+  { misfits, warn }: Pick<Children, 'misfits'> & { readonly warn: (text: string) => void },
 ): ProgramCalls & Pick<Observed, 'callsAt'> => {
   const { call, openAt } = openCalls();
   const callsAt = (member: Member): number =>
@@ -163,6 +175,7 @@ export const programCalls = (
   const loadOf = (member: Member): number =>
     population.loadWith(member.place.index, callsAt(member) + population.depth(member));
   const choosing: Choosing = { population, loadOf, turns: new WeakMap() };
+  const deadlineOf = askDeadlines(warn);
   let copy: LayoutCopy | undefined;
   const addressed = (to: Address, message: Message, verb: Verb) => {
     checkAddress(to);
@@ -185,14 +198,15 @@ export const programCalls = (
   };
   return {
     callsAt,
-    ask: async (to, message, deadlineMs = ASK_MS) => {
+    ask: async (to, message, given) => {
       const { fields, receivers } = addressed(to, message, 'ask');
+      const deadlineMs = deadlineOf(given);
       if (receivers.length === 0) return err('no-such-actor');
       const asked = receivers.map(async (member): Promise<ProgramOutcome> => {
         const thread = population.thread(member);
         if (thread === undefined) return err('target-restarted');
         tells.update(member); // Earlier tells must reach a new thread first.
-        return call(thread, tells.outgoing(member, fields), Number(deadlineMs));
+        return call(thread, tells.outgoing(member, fields), deadlineMs);
       });
       const outcome = await (asked.length === 1 ? asked[0]! : firstOf(asked));
       if (!outcome.ok) return outcome;
