@@ -14,15 +14,22 @@ import { parseCidr } from '#proto/ip.ts';
 import { newLru } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
 import { THREATS } from '#proto/threats.ts';
-import type { Address, Answered, Core, Effects, Listing, MessagesTo } from '#runtime/actor.ts';
+import type {
+  Address,
+  Answered,
+  Core,
+  Effects,
+  Listing,
+  MessagesTo,
+  Terminated,
+} from '#runtime/actor.ts';
+import { countBatch } from './batch-metrics.ts';
 import {
-  abstentions,
   type BatchMessage,
   citationOf,
   hear,
   isLive,
   keepEarly,
-  newestMsOf,
   type Pending,
   pendingOf,
   recycle,
@@ -30,7 +37,7 @@ import {
 } from './batches.ts';
 import type { EnsembleConfig } from './config.ts';
 import { type Deciding, decide, growthDue } from './decide.ts';
-import { countOngoing, newIncidents } from './incidents.ts';
+import { newIncidents } from './incidents.ts';
 import { askThresholds, type LearnedSelf, thresholdsIn } from './learned.ts';
 import {
   answered,
@@ -60,7 +67,7 @@ export type Self =
   | MessagesTo<typeof ensemble>
   | Deadline
   | { readonly kind: 'engineDown'; readonly engine: Engine }
-  | { readonly kind: 'signerDown' }
+  | { readonly kind: 'signerDown'; readonly terminated: Terminated }
   | { readonly kind: 'sendDue' }
   | { readonly kind: 'watchAgain'; readonly who: Engine | 'signer' };
 
@@ -179,20 +186,6 @@ const settle = (state: State, fx: Fx): void => {
   }
 };
 
-const report = ({ config, incidents }: Deciding, batch: Pending, told: number, fx: Fx): void => {
-  if (batch.windows > 0) {
-    fx.gauge('incidents_open', countOngoing(config, incidents, newestMsOf(batch)));
-  }
-  if (incidents.displaced > 0) fx.emit('incidents_evicted', incidents.displaced);
-  incidents.displaced = 0;
-  if (told > 0) fx.emit('stage_detections', told);
-  for (const engine of ENGINES) {
-    const silent = abstentions(batch, engine);
-    if (silent > 0) fx.emit(`abstained_${engine}`, silent);
-  }
-  fx.emit('subjects', batch.flows + batch.windows);
-};
-
 const isComplete = (state: State, batch: Pending): boolean =>
   batch.expired ||
   ENGINES.every(
@@ -206,7 +199,7 @@ const decideReady = (state: State, fx: Fx): void => {
     fx.cancel(deadlineKey(batch.seq));
     const tellings = [...decide(state.deciding, batch), ...growthDue(state.deciding, batch)];
     enqueue(state.outbox, batch.seq, tellings);
-    report(state.deciding, batch, tellings.length, fx);
+    countBatch(state.deciding, batch, tellings.length, fx);
     state.decidedSeq = batch.seq;
     state.isAmid = batch.isRecorded && !batch.isFileEnd;
     state.isLive = isLive(batch, state.deciding.config.capture.source);
@@ -297,9 +290,10 @@ const tellAgain = (state: State, fx: Fx): void => {
   settle(state, fx);
 };
 
-const onSignerDown = (state: State, fx: Fx): void => {
+const onSignerDown = (state: State, { reason }: Terminated, fx: Fx): void => {
   fx.after(WATCH_AGAIN_MS, { kind: 'watchAgain', who: 'signer' }, 'watch-signer');
-  tellAgain(state, fx);
+  // A signer that was stopped is usually not coming back, so what it is told now would be a dead letter.
+  if (reason !== 'normal' && reason !== 'shutdown') tellAgain(state, fx);
 };
 
 const watchOver = (who: Engine | 'signer', fx: Fx): void => {
@@ -385,7 +379,7 @@ export const ensembleCore = (
       case 'engineDown':
         return onEngineDown(state, message.engine, fx);
       case 'signerDown':
-        return onSignerDown(state, fx);
+        return onSignerDown(state, message.terminated, fx);
       case 'sendDue':
         return onSendDue(state, fx);
       case 'watchAgain':

@@ -60,7 +60,10 @@ export const completeIfSettled = (state: State, fx: Fx, atMs: number): void => {
   if (state.settledAtMs === 0) state.settledAtMs = atMs;
   if (state.asksProjector) return;
   state.asksProjector = true;
-  fx.ask(persistence, { kind: 'status' }, { kind: 'projector' }, STATUS_DEADLINE_MS);
+  // A projector that is still starting answers when it runs. Each question that it found expired would be a dead letter in the report.
+  const leftMs = state.settledAtMs + state.config.projectionWaitMs - atMs;
+  const deadlineMs = Math.max(leftMs, STATUS_DEADLINE_MS);
+  fx.ask(persistence, { kind: 'status' }, { kind: 'projector' }, deadlineMs);
 };
 
 export const onProjector = (

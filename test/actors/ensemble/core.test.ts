@@ -197,10 +197,23 @@ test('an answer that comes twice counts once', () => {
   ]);
 });
 
+const signerDown = (reason: 'crash' | 'normal' | 'shutdown') =>
+  ({ kind: 'signerDown', terminated: { incarnation: 0, reason } }) as const;
+
+test.each(['normal', 'shutdown'] as const)(
+  'a signer that has ended with %s is told again only if the node runs on',
+  (reason) => {
+    const h = host();
+    const before = told(alarm(h, 1), 'signer');
+    expect(told(h.step(signerDown(reason)), 'signer')).toEqual([]);
+    expect(told(h.step({ kind: 'watchAgain', who: 'signer' }), 'signer')).toEqual(before);
+  },
+);
+
 test('what a dead signer had not answered is told again, byte for byte', () => {
   const h = host();
   const [before] = told(alarm(h, 1), 'signer');
-  const [again] = told(h.step({ kind: 'signerDown' }), 'signer');
+  const [again] = told(h.step(signerDown('crash')), 'signer');
   expect(again).toEqual(before);
 });
 
@@ -245,7 +258,7 @@ test('the end reaches the signer after the last detection has its fate', () => {
   h.batch(2, NONE, true);
   for (const engine of ['rules', 'math', 'ml'] as const) h.abstains(engine, 2);
   expect(told(h.step(published(1, 'id-1')), 'signer')).toEqual([{ kind: 'ended', epoch: 1 }]);
-  expect(told(h.step({ kind: 'signerDown' }), 'signer')).toEqual([{ kind: 'ended', epoch: 1 }]);
+  expect(told(h.step(signerDown('crash')), 'signer')).toEqual([{ kind: 'ended', epoch: 1 }]);
 });
 
 test('more batches than may wait hurry the oldest', () => {
