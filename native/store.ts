@@ -183,7 +183,9 @@ const prepareFile = (
       const verdictOf = () => confirmed(db, () => db.prepare(check).get()?.quick_check);
       // The check also reports a single failed read as damage, so a bad result is checked again.
       const verdict = verdictOf() === 'ok' ? 'ok' : verdictOf();
-      if (verdict !== 'ok') throw damagedStore(path, `integrity check: ${verdict}`);
+      if (verdict === 'ok') continue;
+      // The finding follows a line that only names the database. Reports show an error's first line, which must reach to the remedy.
+      throw damagedStore(path, `integrity check: ${String(verdict).split('\n').at(-1)}`);
     }
   } catch (cause) {
     throw openingFault(cause, path, 'damaged');
@@ -227,15 +229,37 @@ const inTransaction = <T>(db: DatabaseSync, body: () => T): T => {
  * SQLite reports a read that the disk has answered with EIO as a bad page, so that is believed only the second time. A transaction
  * cannot go on after this error, and fails as a whole.
  */
-const confirmed = <T>(db: DatabaseSync, read: () => T): T => {
-  if (db.isTransaction) return read();
+const confirmed = <T>(db: DatabaseSync, query: () => T): T => {
+  if (db.isTransaction) return query();
   try {
-    return read();
+    return query();
   } catch (cause) {
     if (!isBadPage(cause)) throw cause;
-    return read();
+    return query();
   }
 };
+
+/** Damage in a table that was not checked at opening shows only when it is used. Callers that can do without a page know it by SQLite's code. */
+const named = (fault: unknown, path: string): unknown =>
+  isBadPage(fault) && !(fault instanceof StoreError)
+    ? Object.assign(damagedStore(path, reasonOf(fault)), { errcode: sqliteCode(fault) })
+    : fault;
+
+const read = <T>(db: DatabaseSync, path: string, query: () => T): T => {
+  try {
+    return confirmed(db, query);
+  } catch (cause) {
+    throw named(cause, path);
+  }
+};
+
+function* rowsOf<Row>(rows: Iterable<Row>, path: string): IterableIterator<Row> {
+  try {
+    yield* rows;
+  } catch (cause) {
+    throw named(cause, path);
+  }
+}
 
 /** Everything that writes goes through here. */
 const written = <T>(path: string, write: () => T): T => {
@@ -243,7 +267,7 @@ const written = <T>(path: string, write: () => T): T => {
     return write();
   } catch (cause) {
     const fault = diskFault(cause, path);
-    if (sqliteCode(fault) !== SQLITE_READONLY) throw fault;
+    if (sqliteCode(fault) !== SQLITE_READONLY) throw named(fault, path);
     // A file that this user may only read opens without an error. Callers tell a failed write from a bug by SQLite's code.
     throw Object.assign(unwritable(path), { errcode: SQLITE_READONLY });
   }
@@ -270,9 +294,9 @@ const statementOf = <Params extends readonly StoreValue[], Row extends object>(
   prepared: StatementSync,
   path: string,
 ): Statement<Params, Row> => ({
-  get: (...params) => confirmed(db, () => prepared.get(...params)) as Row | undefined,
-  all: (...params) => confirmed(db, () => prepared.all(...params)) as Row[],
-  each: (...params) => prepared.iterate(...params) as IterableIterator<Row>,
+  get: (...params) => read(db, path, () => prepared.get(...params)) as Row | undefined,
+  all: (...params) => read(db, path, () => prepared.all(...params)) as Row[],
+  each: (...params) => rowsOf(prepared.iterate(...params) as Iterable<Row>, path),
   run: (...params) => written(path, () => ({ changes: Number(prepared.run(...params).changes) })),
 });
 

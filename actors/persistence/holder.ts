@@ -10,10 +10,12 @@ const HOLDER_FILE = 'holder.id';
 /** Returns the name of this installation. It survives restarts and differs between data folders. */
 export const holderOf = (folder: string, node: string): string => {
   const file = join(folder, HOLDER_FILE);
-  if (!existsSync(file)) {
-    // `rebuild-sql` may come before the first start, or after the folder was removed.
-    makeFolder(folder);
-    writeWhole(file, randomUUID(), 0o600);
-  }
-  return `${node}/${readFileSync(file, 'utf8').trim()}`;
+  const stored = existsSync(file) ? readFileSync(file, 'utf8').trim() : '';
+  // A crash of the machine can leave a copied file empty or full of zeros, which PostgreSQL refuses in a text.
+  if (stored !== '' && !stored.includes('\0')) return `${node}/${stored}`;
+  // `rebuild-sql` may come before the first start, or after the folder was removed.
+  makeFolder(folder);
+  const fresh = randomUUID();
+  writeWhole(file, fresh, 0o600);
+  return `${node}/${fresh}`;
 };

@@ -41,6 +41,14 @@ export const pinFile = (genesisFile: string): string => `${genesisFile}.sha256`;
 export const pinRemedy = (genesisFile: string): string =>
   `write into it the hash that "node runtime genesis ${genesisFile}" prints, if nobody has changed that file`;
 
+/** A damaged pin must not be reported as a genesis that somebody has changed. */
+export const readPin = (genesisFile: string): Result<string, string> => {
+  const file = pinFile(genesisFile);
+  const pinned = readFileSync(file, 'utf8').trim();
+  if (/^[\da-f]{64}$/i.test(pinned)) return ok(pinned);
+  return err(`${file} holds no hash: restore it, or ${pinRemedy(genesisFile)}`);
+};
+
 /** Reads the key pair from its file under <dataDir>/keys, and creates it if it does not exist. */
 export const keyOf = (dataDir: string, key: string): KeyPair => keyPairIn(keyFile(dataDir, key));
 
@@ -132,7 +140,8 @@ const create = (view: TopologyView): Result<Prepared, string> => {
     writeWhole(file, encodeGenesis(genesis));
     pin(file, genesis);
   }
-  return check(view, file, readFileSync(pinFile(file), 'utf8').trim());
+  const pinned = readPin(file);
+  return pinned.ok ? check(view, file, pinned.value) : pinned;
 };
 
 /** Every validator of this node must be in the genesis, by its name and with its key. */

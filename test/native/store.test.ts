@@ -3,6 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { isBadPage } from '#native/disk.ts';
 import { lockFile } from '#native/file-lock.ts';
 import { DatabaseSync, loadSqlite } from '#native/sqlite.ts';
 import { openingFault, openStore, StoreError } from '#native/store.ts';
@@ -201,4 +202,34 @@ test.each(['', '-wal', '-shm'])('a file a.db%s that this user may not open is na
     code: 'unreadable',
     message: expect.stringContaining(`may not read ${path}${suffix}; run this as the node's user`),
   });
+});
+
+test('damage names the file and the remedy in one line, whenever it is met', () => {
+  const path = join(folder, 'late.db');
+  const first = openStore(path, { migrations: [FIRST] });
+  const insert = 'INSERT INTO entry VALUES (?, zeroblob(500))';
+  first.transaction(() => {
+    for (let k = 0; k < 100; k++) first.statement<[string]>(insert).run(`key ${k}`);
+  });
+  first.close();
+  writeFileSync(path, readFileSync(path).fill(0, 4 * 4096));
+  const said = /^store .*late\.db: .*move it away.*#a-store-is-damaged\)$/;
+  expect(() => openStore(path, { migrations: [FIRST] })).toThrow(said);
+  const store = openStore(path, { migrations: [FIRST], checked: false });
+  onTestFinished(() => store.close());
+  const query = store.statement('SELECT value FROM entry ORDER BY rowid DESC');
+  const write = () => store.statement<[string]>(insert).run('more');
+  const uses = [
+    query.get,
+    query.all,
+    () => [...query.each()],
+    write,
+    () => store.transaction(write),
+  ];
+  for (const use of uses) {
+    expect(use).toThrow(said);
+    // Readers that can do without a page tell such an error by its code.
+    expect(use).toThrow(expect.toSatisfy(isBadPage));
+    expect(use).not.toThrow(/move it away.*move it away/);
+  }
 });

@@ -15,7 +15,14 @@ import {
   pinnedGenesis,
 } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
-import { keyOf, newChainId, pinFile, pinRemedy, QUOTA_PER_MINUTE } from '../genesis-create.ts';
+import {
+  keyOf,
+  newChainId,
+  pinFile,
+  pinRemedy,
+  QUOTA_PER_MINUTE,
+  readPin,
+} from '../genesis-create.ts';
 import type { MemberPlace } from './places.ts';
 import { genesisFileIn, VALIDATORS } from './plan.ts';
 
@@ -78,7 +85,9 @@ export const prepareChain = (
       writeWhole(pinFile(file), `${hex(configHash(genesis, crypto))}\n`);
       writeWhole(file, encodeGenesis(genesis));
     }
-    const sha256 = readFileSync(pinFile(file), 'utf8').trim();
+    const pin = readPin(file);
+    if (!pin.ok) return pin;
+    const sha256 = pin.value;
     const pinned = pinnedGenesis(readFileSync(file), sha256, crypto);
     return pinned.ok ? ok({ file, sha256 }) : err(`genesis file ${file}: ${pinned.error}`);
   } catch (error) {

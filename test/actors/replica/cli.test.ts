@@ -164,6 +164,10 @@ test('a first start that was killed while it made keys and genesis is taken up b
       /is missing.*restore it, or write into it the hash that "node runtime genesis .*genesis.json" prints/,
     ),
   });
+  writeFileSync(`${view.genesis.file}.sha256`, Buffer.alloc(65));
+  expect(await prepare(view)).toMatchObject({
+    error: expect.stringMatching(/genesis\.json\.sha256 holds no hash: restore it, or write/),
+  });
 });
 
 test('a genesis that was lost is not made anew beside a validator that has run', async () => {

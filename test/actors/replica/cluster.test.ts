@@ -139,6 +139,10 @@ test('the advice for a lost pin keeps the chain, and that for a lost genesis nam
   expect(prepareChain(folder.path)).toMatchObject({
     error: expect.stringContaining(`the hash that "node runtime genesis ${file}" prints`),
   });
+  writeFileSync(`${file}.sha256`, '');
+  expect(prepareChain(folder.path)).toMatchObject({
+    error: expect.stringContaining(`${file}.sha256 holds no hash: restore it`),
+  });
   rmSync(file);
   expect(prepareChain(folder.path)).toMatchObject({
     error: expect.stringMatching(/new chain.*empty Kafka topics.*--database/),
