@@ -119,6 +119,12 @@ const REMEDIES: Remedies = {
   ...CERTIFICATE_REMEDIES,
 };
 
+const REBUILD =
+  'its files are damaged: stop the node, and make it anew from the chain with `node runtime rebuild-sql <topology>`';
+
+/** The codes of a missing file, of damaged data and of a damaged index. A server's files are its administrator's to repair. */
+const EMBEDDED_REMEDIES: Remedies = { '58P01': REBUILD, XX001: REBUILD, XX002: REBUILD };
+
 const WORDS: readonly (readonly [RegExp, string])[] = [
   [/hot standby/i, 'it is a standby: give the URL of the primary, or promote it'],
   [
@@ -171,8 +177,9 @@ export const explainFault = (fault: unknown, url: string, own: Remedies = {}): s
   // The WebAssembly build of PostgreSQL may throw values that are not Errors.
   const text = fault instanceof Error ? fault.message : inspect(fault, { breakLength: Infinity });
   const said = text === '' ? code : text;
-  const remedy = remedyOf(code, said, own);
-  const where = url === 'embedded' ? 'the embedded database' : placeOf(url);
+  const isEmbedded = url === 'embedded';
+  const remedy = remedyOf(code, said, isEmbedded ? { ...EMBEDDED_REMEDIES, ...own } : own);
+  const where = isEmbedded ? 'the embedded database' : placeOf(url);
   // The error of several servers already has the remedy for each.
   if (remedy === undefined || said.includes(remedy)) return `${where}: ${said}`;
   return `${where}: ${said}; ${remedy}`;

@@ -139,5 +139,7 @@ export const FORMER: { readonly [name: string]: string } = {
 };
 
 /** A sentence for a name of the first CyberMesh; undefined for any other. */
-export const formerName = (name: string): string | undefined =>
-  FORMER[name.toLowerCase().replace(/^cybermesh_/, '')];
+export const formerName = (name: string): string | undefined => {
+  const key = name.toLowerCase().replace(/^cybermesh_/, '');
+  return Object.hasOwn(FORMER, key) ? FORMER[key] : undefined;
+};

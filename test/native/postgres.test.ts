@@ -51,3 +51,12 @@ test('a row filter of a publication is not blamed on a restore, although its cod
   const fault = Object.assign(new Error('cannot update table "policies"'), { code: '42P10' });
   expect(explainFault(fault, 'postgres://db/x')).not.toContain('restore');
 });
+
+test.each([
+  ['58P01', 'could not open file "base/5/16402": No such file or directory'],
+  ['XX001', 'could not read blocks 1..1 in file "base/5/16423": read only 0 of 8192 bytes'],
+  ['XX002', 'index "ack_offsets_pkey" contains unexpected zero page at block 0'],
+])('damage %s of the embedded database is mended by rebuilding it', (code, message) => {
+  expect(explainFault(error(code, message), 'embedded')).toMatch(/damaged: .*rebuild-sql/);
+  expect(explainFault(error(code, message), 'postgres://db/mesh')).not.toContain('rebuild-sql');
+});

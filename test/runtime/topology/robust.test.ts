@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { loadText } from '#runtime/topology/load.ts';
-import { closest, distance } from '#runtime/topology/nearest.ts';
+import { closest, distance, formerName } from '#runtime/topology/nearest.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
 import { actorLine, groupLine, pool } from '#runtime/topology/schema.ts';
 import { SECTION_NAMES } from '#runtime/topology/sections.ts';
@@ -195,4 +195,8 @@ test('settings that reach no actor give a warning', async () => {
   expect(
     await warned(BARE.replace('actor: bus', 'actor: bus, config: $bus'), 'bus.driver=embedded'),
   ).toEqual([]);
+});
+
+test('a member of every object is no former name of a setting', () => {
+  expect(['constructor', '__proto__'].map(formerName)).toEqual([undefined, undefined]);
 });
