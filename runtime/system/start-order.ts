@@ -24,11 +24,12 @@ const linesOf = (spec: SupervisorSpec, above: Omit<Line, 'child'>): readonly Lin
   return spec.children.flatMap((child): readonly Line[] => {
     const start = child.start ?? 'in-order';
     const inBackground = above.inBackground || start === 'background' || (inOrder && behind);
-    behind ||= inBackground;
     const after = inOrder || start !== 'at-once' ? [...before] : above.after;
     const line = { child, path: joinPath(above.path, child.name), after, inBackground };
     const leaves = child.kind === 'actor' ? [line] : linesOf(child, line);
-    if (!inBackground) before.push(...leaves.map((leaf) => leaf.path));
+    // A group in the foreground may have actors in the background. Those wait for all others, so the others must not wait for them.
+    behind ||= inBackground || leaves.some((leaf) => leaf.inBackground);
+    before.push(...leaves.flatMap((leaf) => (leaf.inBackground ? [] : leaf.path)));
     return leaves;
   });
 };

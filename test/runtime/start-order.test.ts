@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import type { ActorSpec, ChildSpec, Start, Strategy, SupervisorSpec } from '#runtime/spec.ts';
 import { FirstStart } from '#runtime/system/first-start.ts';
@@ -70,6 +71,44 @@ test('where siblings depend on those before them, they begin in order whatever t
     'a.x': ' *',
     'a.y': 'a.x *',
   });
+});
+
+test('a background child of a group holds up later actors only if they depend on that group', () => {
+  const mixed = group('g', 'one_for_one', [actor('x'), actor('y', 'background')]);
+  expect(waits(group('', 'one_for_one', [mixed, actor('c')]))).toEqual({
+    ...{ 'g.x': '', 'g.y': 'g.x c *', c: 'g.x' },
+  });
+  expect(waits(group('', 'rest_for_one', [mixed, actor('c')]))).toEqual({
+    ...{ 'g.x': '', 'g.y': 'g.x *', c: 'g.x g.y *' },
+  });
+});
+
+const starts = fc.constantFrom<Start | undefined>(undefined, 'at-once', 'background');
+const strategies = fc.constantFrom<Strategy>('one_for_one', 'one_for_all', 'rest_for_one');
+const groups = (depth: number): fc.Arbitrary<SupervisorSpec> => {
+  const leaf = starts.map((start) => actor('', start));
+  const child = depth === 0 ? leaf : fc.oneof(leaf, groups(depth - 1));
+  return fc
+    .tuple(strategies, fc.array(child, { maxLength: 4 }), starts)
+    .map(([how, all, start]) => {
+      const named = all.map((one, k) => ({ ...one, name: `c${k}` }));
+      return group('', how, named, start);
+    });
+};
+
+test('in any tree every actor gets its turn, and the foreground without the background', () => {
+  const property = fc.property(groups(2), (root) => {
+    const turns = [...turnsOf(root)];
+    const running = new Set<string>();
+    for (const isLate of [false, true]) {
+      for (const [path, { after, inBackground }] of turns) {
+        if (inBackground !== isLate) continue;
+        expect(after.filter((one) => !running.has(one))).toEqual([]);
+        running.add(path);
+      }
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 test('the background begins when the foreground is up and has done its first work, and a failure of it is one of the whole', async ({
