@@ -19,6 +19,7 @@ import { unknownKey, validate } from './issues.ts';
 import { checkMailboxes } from './mailboxes.ts';
 import { actorsNamed, applyToLines, applyToSections } from './overrides.ts';
 import { checkName, checkPlaces, nameWarnings, viewsOfNodes } from './places.ts';
+import { poolWarnings } from './pool-warnings.ts';
 import { type Problem, type SourceLocation, sortProblems } from './problem.ts';
 import { actorLine, groupLine, superviseSection } from './schema.ts';
 import { ACTOR_SECTIONS, SECTION_NAMES, SECTIONS } from './sections.ts';
@@ -235,6 +236,7 @@ export const loadText = async (
   const warnings = (): readonly Problem[] => [
     ...unused,
     ...nameWarnings(document, sections),
+    ...poolWarnings(checked),
     ...problemsAt(sectionUrlWarnings(sections), tree, document),
     ...checkActors(({ warn }) => warn?.(view, threads), tree, document, actors),
   ];

@@ -125,3 +125,10 @@ test.each([
   const result = await loadTopology('config/local.yaml', { cwd: ROOT, env: { [name]: value } });
   expect(result).toMatchObject({ error: [{ message: expect.stringContaining(advice) }] });
 });
+
+test('a pool of an actor that needs all its messages is warned of', async () => {
+  const pools = ['features.pool.size=2', 'engines.ml.pool.size=2', 'signer.pool.size=1'];
+  expect(await warningsWith(...pools.map((one) => `detection.${one}`))).toEqual([
+    expect.stringMatching(/detection\.features\.pool: features is not made to run as a pool/),
+  ]);
+});
