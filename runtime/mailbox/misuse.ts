@@ -96,6 +96,21 @@ export const warnOfDelay = (host: Host, mailbox: ActorContext, call: 'after' | '
 
 const HANDLERS = ['start', 'step', 'drain'] as const;
 
+/** Beside the core, nothing calls these. A `drain` there would let unfinished work be lost at each stop. */
+export const warnOfMisplaced = (host: Host, mailbox: ActorContext): void => {
+  const { actor } = mailbox;
+  for (const name of HANDLERS) {
+    if (!(name in actor) || actor.core[name] !== undefined) continue;
+    warnOnce(host, mailbox, `${name} of ${actor.self.name} is never called: move it into \`core\``);
+  }
+};
+
+/** `system.ask` takes its deadline in this position. */
+export const warnOfResume = (host: Host, mailbox: ActorContext): void => {
+  const text = `the third argument of fx.ask in ${mailbox.actor.self.name} is a number: it must be the message that brings the result, and the deadline comes fourth`;
+  warnOnce(host, mailbox, text);
+};
+
 /** The compiler accepts an async function where one without a result is expected. */
 export const warnOfAsync = (host: Host, mailbox: ActorContext): void => {
   const { core, self } = mailbox.actor;

@@ -35,6 +35,7 @@ import {
   plainText,
   warnOfDelay,
   warnOfGenerator,
+  warnOfResume,
   warnOnce,
   wrongArgument,
 } from './misuse.ts';
@@ -112,6 +113,7 @@ export class Sink {
     if (verb === 'deliver') checkVerb(route.verbs, to, message.kind, 'ask');
     // A plain message is handled, although it cannot be answered.
     if (verb === 'tell') warnOnce(this.host, this.mailbox, plainText(to, message.kind, 'ask'));
+    if (typeof resume === 'number') warnOfResume(this.host, this.mailbox);
     const { pool } = route;
     const asked = { message, resume, deadlineMs, key };
     if (pool === undefined) return this.mailbox.asking.ask(route, to.name, asked);

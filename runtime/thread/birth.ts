@@ -10,7 +10,7 @@ import { poisonOf } from '../mailbox/fall.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Identity } from '../mailbox/identity.ts';
 import { Mailbox } from '../mailbox/mailbox.ts';
-import { warnOfAsync, warnOfDeclaration } from '../mailbox/misuse.ts';
+import { warnOfAsync, warnOfDeclaration, warnOfMisplaced } from '../mailbox/misuse.ts';
 import { COURIER } from '../mailbox/program-questions.ts';
 import { Receipts } from '../mailbox/receipts.ts';
 import { type OutLane, Routes } from '../mailbox/routes.ts';
@@ -134,6 +134,7 @@ export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {
   const mailbox = new Mailbox(host, who, actor, actor.core.init(config));
   warnOfAsync(host, mailbox);
   warnOfDeclaration(host, mailbox);
+  warnOfMisplaced(host, mailbox);
   if (at === undefined) mailbox.evacuation.resume();
   if (poison !== undefined) {
     mailbox.out.readTrace(poison.header, 0);

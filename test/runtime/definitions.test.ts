@@ -67,6 +67,7 @@ test.each<[Mistake, RegExp[]]>([
   ],
   ['bare-answer', [/^more\.answer of ill is no object of fields/]],
   ['bare-field', [/^more of ill is no object of fields/]],
+  ['misplaced', [/^drain of ill is never called: move it into `core`/]],
   ['odd-names', []],
 ])(
   'an actor whose other messages work starts, with a warning for each: %s',

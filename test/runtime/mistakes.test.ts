@@ -277,6 +277,17 @@ test('a timer without a delay is warned of', async () => {
   ]);
 });
 
+test('a deadline in the place of the message for the result is warned of', async () => {
+  await system.start(scripted, lineOf('asking'));
+  await run(system, 'asking', ({ fx, to }) => {
+    fx.ask(to('host'), { kind: 'who', key: '' }, 5000, undefined, 'key');
+    fx.giveUp('key');
+    fx.log('info', 'done');
+  });
+  await until(() => warningsOf('asking').includes('done'));
+  expect(warningsOf('asking')[0]).toMatch(/^the third argument of fx.ask in scripted is a number/);
+});
+
 test('an overdue timer gives Node no delay that it would print a warning for', () => {
   const timers = new Timers(() => {});
   const set = vi.spyOn(globalThis, 'setTimeout');
