@@ -28,6 +28,10 @@ export class FirstStart {
   constructor(root: SupervisorSpec) {
     this.turns = turnsOf(root);
     this.missing = new Set(this.turns.keys());
+  }
+
+  /** Called when the lanes are laid. A system without actors in the foreground serves from then on, because only then can it take children. */
+  begin(): void {
     this.look();
   }
 

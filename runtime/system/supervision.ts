@@ -150,6 +150,7 @@ export class Supervision {
       this.wake();
     };
     this.beganMs = performance.now();
+    this.first.begin();
     void this.first.inForeground.then(up, () => {}); // Callers that await the start get the error.
     for (const m of this.population.members) this.starts.wanted.set(m, 0);
     this.wake();

@@ -8,6 +8,7 @@ import { specOf } from '#runtime/standalone.ts';
 import { withDeadline } from '#runtime/thread/port.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
+import { illDefined } from './fixtures/ill-defined.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'cybermesh-'));
 let system: System | undefined;
@@ -118,4 +119,13 @@ test('a misspelt option is named in a warning', async () => {
     if (event.kind === 'log' && event.level === 'warn') texts.push(event.text);
   });
   expect(texts).toEqual(['startSystem has no option memoryMB']);
+});
+
+test('a system whose actors all start in the background is handed over only when it can take a child', async () => {
+  const late = { name: 'late', module: fixture('ill-defined'), start: 'background' } as const;
+  const options = { dataDir, spares: 0, waitsFor: 'foreground', children: [late] } as const;
+  system = await startSystem(options, () => {});
+  const child = { name: 'child', module: late.module, thread: 'late' };
+  expect(await system.start(illDefined, child)).toMatchObject({ ok: true });
+  await system.whenStarted;
 });
