@@ -116,9 +116,8 @@ export const drainOne = async (
     const [isShutdown, askedMs] = [Number.isFinite(mayMs), performance.now()];
     const askMs = Math.max(Math.min(ASK_DRAIN_MS, leftMs), Math.min(stepMs, leftMs / 2));
     // When only this actor is stopped, a long step may use its whole time limit.
-    const drains = isShutdown
-      ? withDeadline(asked, askMs, what)
-      : whileAlive(thread, asked, what, leftMs);
+    const answer = isShutdown ? withDeadline(asked, askMs, what) : asked;
+    const drains = whileAlive(thread, answer, what, leftMs);
     if (!(await drains)) return true;
     const waitedMs = performance.now() - askedMs;
     const usedMs = isShutdown && waitedMs > ASK_DRAIN_MS ? waitedMs : 0;
@@ -182,7 +181,8 @@ const drainAll = async (
   const { root } = population.census;
   await inTurns(root, members, async (member, isAwaited) => {
     const mayMs = (): number => shareOf(untilMs - performance.now(), isAwaited);
-    const told = on.told(member);
+    // A shutdown starts nobody, so an actor that has never started will not read its tells.
+    const told = member.starts === 0 ? undefined : on.told(member);
     // Half of the actor's time is for reading tells, and half for draining. Tells left unread become dead letters.
     const readMs = Math.min(budgetOf(member), mayMs()) / 2;
     if (told !== undefined) await withDeadline(told, readMs, member.place.path).catch(() => {});

@@ -11,6 +11,10 @@ type Busy = {
   shutdownMs: number;
   phase?: string;
   state?: string;
+  /** Its thread dies after this time. */
+  diesMs?: number;
+  /** Tells of the program wait for it, and it has been started this often. */
+  toldAfterStarts?: number;
 };
 
 /** Shuts down actors that begin their drain when their step ends. The phase `sinks` has one second of its own. */
@@ -21,10 +25,13 @@ const shutDownBusy = async (flowsMs: number, actors: readonly Busy[]) => {
   const members = actors.map((spec, index) => ({
     place: { path: spec.path, index },
     state: spec.state ?? 'running',
+    starts: spec.toldAfterStarts ?? 1,
     spec,
   }));
+  const diesAtMs = performance.now() + (actors[0]!.diesMs ?? Number.POSITIVE_INFINITY);
+  const life = { alive: () => performance.now() < diesAtMs, cause: () => '' };
   const control = { drain: (index: number) => after(actors[index]!.stepMs), close: async () => {} };
-  const thread = { alive: () => true, waitedMs: () => 0, terminate: async () => true, control };
+  const thread = { ...life, waitedMs: () => 0, terminate: async () => true, control };
   const population = {
     ...{ members, residents: () => members, thread: () => thread },
     ...{ isGone: () => false, register: { leave: () => {} }, end: () => 0 },
@@ -34,7 +41,9 @@ const shutDownBusy = async (flowsMs: number, actors: readonly Busy[]) => {
     const { stepMs, drainMs } = actors[place.index]!;
     await after(stepMs + drainMs);
   };
-  const on = { report: () => {}, busyAfter: async () => [], ended, told: () => undefined };
+  const told = ({ place }: Member) =>
+    actors[place.index]!.toldAfterStarts === undefined ? undefined : new Promise<void>(() => {});
+  const on = { report: () => {}, busyAfter: async () => [], ended, told };
   const phases = [
     { name: 'flows', deadlineMs: flowsMs },
     { name: 'sinks', deadlineMs: 1000 },
@@ -130,3 +139,11 @@ test.each([
     expect((await stopping).elapsedMs).toBeCloseTo(awaitedMs, -2);
   },
 );
+
+test.each([
+  ['whose thread dies before its drain', { diesMs: 100 }, 100],
+  ['that has never started to read its tells', { state: 'starting', toldAfterStarts: 0 }, 0],
+])('a shutdown does not wait for an actor %s', async (_, how, elapsedMs) => {
+  const actor = { path: 'a', stepMs: 60_000, drainMs: 0, shutdownMs: 20_000, ...how };
+  expect((await shutDownBusy(20_000, [actor])).elapsedMs).toBeCloseTo(elapsedMs, -2);
+});
