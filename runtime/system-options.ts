@@ -42,8 +42,11 @@ type Warn = (text: string) => void;
 /** No thread can start with less, and V8 ends the whole process if not even its own objects fit. */
 const HEAP_MIN_MB = 8;
 
-const refusal = (option: string, expected: string, given: unknown, remedy = ''): TypeError =>
-  new TypeError(`${option}: expected ${expected}, not ${inspect(given)}${remedy && `; ${remedy}`}`);
+const faultOf = (option: string, expected: string, given: unknown, remedy = ''): string =>
+  `${option}: expected ${expected}, not ${inspect(given)}${remedy && `; ${remedy}`}`;
+
+const refusal = (...fault: Parameters<typeof faultOf>): TypeError =>
+  new TypeError(faultOf(...fault));
 
 /** Converts the text of a number, and leaves any other value as it is. */
 const numberOf = <T>(given: T): T | number =>
@@ -74,7 +77,7 @@ const numbersOf = (options: TuningOptions, warn: Warn): Tuning => {
   checkLimits(numbers);
   for (const option of given) {
     const value = numbers[option];
-    if (value !== null && !isNumber(value)) warn(refusal(option, 'a number', value).message);
+    if (value !== null && !isNumber(value)) warn(faultOf(option, 'a number', value));
   }
   return numbers;
 };
@@ -94,12 +97,12 @@ const slabsOf = (given: Partial<SlabSettings>): SlabSettings => {
 };
 
 const traceOf = (given: Partial<TraceSettings>, warn: Warn): TraceSettings => {
-  if (given && typeof given !== 'object') warn(refusal('trace', '{ ratio }', given).message);
+  if (given && typeof given !== 'object') warn(faultOf('trace', '{ ratio }', given));
   const carried = given.carried ?? Boolean(given);
   const ratio = numberOf(given.ratio ?? TRACE_DEFAULTS.ratio);
   if (isNumber(ratio) && ratio >= 0 && ratio <= 1) return { carried, ratio };
   const used = ratio > 1 ? 1 : 0;
-  warn(refusal('trace.ratio', 'a share from 0 to 1', ratio, `${used} is used`).message);
+  warn(faultOf('trace.ratio', 'a share from 0 to 1', ratio, `${used} is used`));
   return { carried, ratio: used };
 };
 
@@ -107,13 +110,12 @@ const traceOf = (given: Partial<TraceSettings>, warn: Warn): TraceSettings => {
 const otlpOf = (given: OtlpSettings, warn: Warn): OtlpSettings | undefined => {
   const url: unknown = given.url;
   if (typeof url !== 'string' && !(url instanceof URL)) {
-    warn(refusal('otlp.url', 'the URL of a collector', url, 'nothing is exported').message);
+    warn(faultOf('otlp.url', 'the URL of a collector', url, 'nothing is exported'));
     return undefined;
   }
   const intervalMs = numberOf(given.intervalMs ?? OTLP_INTERVAL_MS);
   const isValid = isNumber(intervalMs);
-  if (!isValid)
-    warn(refusal('otlp.intervalMs', 'a number', intervalMs, 'the default is used').message);
+  if (!isValid) warn(faultOf('otlp.intervalMs', 'a number', intervalMs, 'the default is used'));
   return {
     url: String(url),
     headersFile: given.headersFile || undefined,
@@ -127,7 +129,7 @@ const folderOf = (given: string): string => {
   throw refusal('codeCache', 'the path of a folder', given);
 };
 
-/** Throws a TypeError that names the option. `null` or `false` leaves an option out, as in `otlp: isOn && { url }`. */
+/** Throws a TypeError that names the option. `null` or `false` leaves out an option that is no number, as in `otlp: isOn && { url }`. */
 export const tuningOf = (options: TuningOptions, warn: Warn): Tuning => {
   const { lanes, slabs, trace, otlp, codeCache } = options;
   return {

@@ -80,11 +80,8 @@ const inFields = (where: string, fields: Fields): readonly DeclarationFault[] =>
 const inMessage = (kind: string, declared: Declared): readonly DeclarationFault[] => {
   if (!isObject(declared)) return inFields(kind, declared);
   // `question({}, str)` looks like a plain message with the fields `ask` and `answer`.
-  if (
-    !isQuestion(declared) &&
-    !('ask' in declared && 'answer' in declared && !isField(declared.ask))
-  )
-    return inFields(kind, fieldsOf(declared));
+  const hasBareAnswer = 'ask' in declared && 'answer' in declared && !isField(declared.ask);
+  if (!isQuestion(declared) && !hasBareAnswer) return inFields(kind, fieldsOf(declared));
   const { ask, answer } = declared as Question<Fields, Fields>;
   return [...inFields(kind, ask), ...inFields(`${kind}.answer`, answer)];
 };

@@ -45,11 +45,12 @@ test.each<[Mistake, string]>([
   expect(started.ok || started.reason).toContain(`${name}: ${text}`);
 });
 
-test('so does the start of a system', async () => {
+test.each([false, true])('so does the start of a system; with a code cache: %s', async (caches) => {
   const children = [{ name: 'shop', children: [lineOf('no-sends')] }];
-  await expect(startSystem({ dataDir: folder.path, spares: 0, children })).rejects.toThrow(
-    'shop.no-sends: in defineActor, `sends` must be an array',
-  );
+  const cache = caches && { codeCache: `${folder.path}/code` };
+  await expect(
+    startSystem({ dataDir: folder.path, spares: 0, children, ...cache }),
+  ).rejects.toThrow('shop.no-sends: in defineActor, `sends` must be an array');
 });
 
 test.each<[Mistake, RegExp[]]>([
