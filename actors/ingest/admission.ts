@@ -15,7 +15,7 @@ import { admitted, isOverdue, judgedAt } from './lateness.ts';
 import { admit, adopt, type TopicPosition } from './mempool.ts';
 import { findNonce, isDuplicate, nonceKey, rememberNonce, type SeenNonce } from './nonces.ts';
 import { giveBack, mayEnter } from './pace.ts';
-import { reportAccepted, reportRejected } from './reports.ts';
+import { reportAccepted, reportRejected, reportUncommitted } from './reports.ts';
 import type { Chain, Fx, Held, State, Waiting } from './state.ts';
 
 export const finish = (state: State, place: TopicPosition): void => {
@@ -145,7 +145,16 @@ export const finishKnown = (
   accepted(state, message, fx, atMs);
 };
 
-/** Puts a verified message into the mempool, or returns what it has to wait for. */
+/** In the mempool, such a message would keep the validators busy until it expires. One from a peer is dropped without a dead letter. */
+const refuseOversized = (state: State, item: Item, limit: number, fx: Fx, atMs: number): void => {
+  const { place, bytes } = item;
+  if (place === null) return fx.emit('forwarded_rejected', 1);
+  const detail = `${bytes.length} bytes, and a block holds ${limit} (blockBytesMax of the genesis)`;
+  bury(state, item, place, { code: 'too-large', detail }, fx);
+  reportUncommitted(state, { place, tx: transactionOf(item) }, 'too-large', atMs);
+};
+
+/** Puts a verified message into the mempool or refuses it for good, or returns what it has to wait for. */
 export const enter = (
   state: State,
   chain: Chain,
@@ -153,6 +162,11 @@ export const enter = (
   fx: Fx,
   atMs: number,
 ): 'entered' | Held['lacks'] => {
+  const { blockBytesMax } = chain.context.parameters;
+  if (item.bytes.length > blockBytesMax) {
+    refuseOversized(state, item, blockBytesMax, fx, atMs);
+    return 'entered';
+  }
   const producer = producerOf(message);
   const own = item.place !== null;
   const quota = chain.quotas.get(producer) ?? 0;

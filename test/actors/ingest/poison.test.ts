@@ -8,7 +8,7 @@ import { signAnomaly, signPolicyEvent } from '#proto/wire/ai-message.ts';
 import { encodeAnomaly } from '#proto/wire/anomaly.ts';
 import { encodePolicyEvent } from '#proto/wire/policy-event.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
-import { keys } from '#test/kit/chain/chain-genesis.ts';
+import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { ingestHost, letters } from '#test/kit/chain/ingest-host.ts';
 import { anomalyOf, anomalyTx, policyOf, ruleOf } from '#test/kit/chain/messages.ts';
 import { appendTo, recordsIn } from '#test/kit/chain/test-bus.ts';
@@ -36,4 +36,16 @@ test('a dead letter fits into a message to the bus, however long the key of its 
   const { key, headers } = recordsIn(host.bus, TOPICS.dlq)[0]!;
   expect.soft(key.length).toBeLessThan(TEXT_BYTES_MAX);
   expect(JSON.stringify(headers).length).toBeLessThan(TEXT_BYTES_MAX);
+});
+
+test('a message that no block can hold becomes a dead letter, instead of keeping the validators busy', () => {
+  const tx = anomalyTx();
+  const outcomeWith = (blockBytesMax: number) => {
+    const host = ingestHost({}, testGenesis({ blockBytesMax }));
+    host.message(tx);
+    const reported = host.seen.filter((one) => one.effect === 'report');
+    return [letters(host), host.take(), reported.map((one) => one.rejectionReason)];
+  };
+  expect(outcomeWith(tx.bytes.length)).toEqual([[], [tx], ['']]);
+  expect(outcomeWith(tx.bytes.length - 1)).toEqual([['too-large@0'], [], ['too-large']]);
 });
