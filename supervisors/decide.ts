@@ -263,8 +263,12 @@ const handle = (
     (c) => reason === 'halt' || c.restart === 'temporary' || failed.includes(c),
   );
   const now = { ...s, history: withEnded(s.history, left, never) };
-  if (shutsDown(supervisor, left, now.history.ended)) return ends(now, supervisor, 'normal');
-  const plan = back.length === 0 ? nothing(now) : restart(now, supervisor, back);
+  // A supervisor that shuts down may be started again, but without the children that have just left it for good.
+  const plan = shutsDown(supervisor, left, now.history.ended)
+    ? ends(now, supervisor, 'normal')
+    : back.length === 0
+      ? nothing(now)
+      : restart(now, supervisor, back);
   const started = new Set(plan.start);
   const sorted = (paths: string[]): string[] =>
     paths.length < 2 ? paths : pathsOf([s.tree]).filter((p) => paths.includes(p));

@@ -104,11 +104,13 @@ type Outcome = {
   readonly running: readonly string[];
   readonly stop: readonly string[];
   readonly start: readonly string[];
+  /** The actors that ran and are not started again. Only these are reported as ended, to watchers and to senders. */
+  readonly gone: readonly string[];
   readonly escalated: readonly string[];
   readonly system: string;
 };
-const textOf = ({ running, stop, start, escalated, system }: Outcome): string =>
-  `${running}|${stop}|${start}|${escalated}|${system}`;
+const textOf = ({ running, stop, start, gone, escalated, system }: Outcome): string =>
+  `${running}|${stop}|${start}|${gone}|${escalated}|${system}`;
 
 type Step = readonly [readonly string[], Reason, number];
 let compared = 0;
@@ -139,10 +141,12 @@ const compare = (tree: Supervisor, before: Standing, step: Step): Standing => {
   compared++;
   const order = orderOf(tree);
   const sorted = (list: readonly string[]): string[] => order.filter((p) => list.includes(p));
+  const left = model.running();
   const want: Outcome = {
-    running: model.running(),
+    running: left,
     stop: sorted(model.stopped).reverse(),
     start: sorted(model.started),
+    gone: order.filter((path) => before.running.has(path) && !left.includes(path)),
     escalated: model.escalated,
     system: model.system,
   };
@@ -150,6 +154,7 @@ const compare = (tree: Supervisor, before: Standing, step: Step): Standing => {
     running: sorted([...running]),
     stop: plan.stop,
     start: plan.start,
+    gone: plan.gone,
     escalated: plan.escalated,
     system: plan.system,
   };
