@@ -12,7 +12,7 @@ import { publish, unpublished } from '#runtime/bus/publisher.ts';
 import { done } from '#runtime/bus/subscription.ts';
 import { type Item, judge, producerOf, severityOf, transactionOf } from './intake.ts';
 import { admitted, isOverdue, judgedAt } from './lateness.ts';
-import { admit, adopt, type TopicPosition } from './mempool.ts';
+import { admit, adopt, type Entry, type TopicPosition } from './mempool.ts';
 import { findNonce, isDuplicate, nonceKey, rememberNonce, type SeenNonce } from './nonces.ts';
 import { giveBack, mayEnter } from './pace.ts';
 import { reportAccepted, reportRejected, reportUncommitted } from './reports.ts';
@@ -52,6 +52,19 @@ export const bury = (
   };
   const key = item.key.slice(0, LETTER_TEXT_CHARS_MAX);
   publish(state.letters, { key, value: item.bytes, headers, settles: place }, fx);
+};
+
+/** Makes a dead letter of a verified transaction that no block will carry, and reports that. One from a peer has no record to bury. */
+export const buryUncommitted = (
+  state: State,
+  entry: Pick<Entry, 'tx' | 'key' | 'place'>,
+  fault: Fault,
+  fx: Fx,
+  atMs: number,
+): void => {
+  if (entry.place === null) return;
+  bury(state, { bytes: entry.tx.bytes, key: entry.key }, entry.place, fault, fx);
+  reportUncommitted(state, entry, fault.code, atMs);
 };
 
 const isBuried = ({ letters }: State, place: TopicPosition): boolean =>
@@ -147,11 +160,11 @@ export const finishKnown = (
 
 /** In the mempool, such a message would keep the validators busy until it expires. One from a peer is dropped without a dead letter. */
 const refuseOversized = (state: State, item: Item, limit: number, fx: Fx, atMs: number): void => {
-  const { place, bytes } = item;
+  const { place, key, bytes } = item;
   if (place === null) return fx.emit('forwarded_rejected', 1);
   const detail = `${bytes.length} bytes, and a block holds ${limit} (blockBytesMax of the genesis)`;
-  bury(state, item, place, { code: 'too-large', detail }, fx);
-  reportUncommitted(state, { place, tx: transactionOf(item) }, 'too-large', atMs);
+  const entry = { tx: transactionOf(item), key, place };
+  buryUncommitted(state, entry, { code: 'too-large', detail }, fx, atMs);
 };
 
 /** Puts a verified message into the mempool or refuses it for good, or returns what it has to wait for. */

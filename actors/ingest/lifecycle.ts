@@ -9,12 +9,11 @@ import { LIST_ITEMS_MAX } from '#native/lanes/fields.ts';
 import { fromHex, hex } from '#proto/bytes.ts';
 import { BLOCK_TX_MAX, encodeTransactions } from '#proto/consensus/transaction.ts';
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
-import { bury, type Fault, finish, finishKnown } from './admission.ts';
+import { buryUncommitted, type Fault, finish, finishKnown } from './admission.ts';
 import { askForOrders, isCommitted } from './committed-orders.ts';
 import { isOutdated, latestOf, look, oldestOf } from './lateness.ts';
 import { best, type Entry, expire, remove } from './mempool.ts';
 import { forgetContent, forgetNonces } from './nonces.ts';
-import { reportUncommitted } from './reports.ts';
 import type { Chain, Fx, Self, State } from './state.ts';
 
 type Of<K extends Self['kind']> = Extract<Self, { kind: K }>;
@@ -87,9 +86,7 @@ const CODES: ReadonlySet<string> = new Set([
 /** Handles a transaction that left the mempool uncommitted. If it was read from the bus, it becomes a dead letter. */
 const giveUp = (state: State, entry: Entry, fault: Fault, fx: Fx, atMs: number): void => {
   forgetContent(state.nonces, entry.contentHash);
-  if (entry.place === null) return;
-  bury(state, { bytes: entry.tx.bytes, key: entry.key }, entry.place, fault, fx);
-  reportUncommitted(state, entry, fault.code, atMs);
+  buryUncommitted(state, entry, fault, fx, atMs);
 };
 
 /** Removes the transactions that the rules of the chain exclude from every block. */

@@ -23,6 +23,10 @@ export type DeclarationFault = {
 
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
+/** Whether a value that should be an address or a service key has a declaration. */
+export const hasMessages = (to: { readonly declaration: object } | undefined): boolean =>
+  isObject(to?.declaration);
+
 /** Zod and its kin carry this mark of Standard Schema. Reading one of their methods would make the declaration impossible to clone. */
 const isSchema = (value: object): boolean => '~standard' in value;
 
@@ -57,7 +61,7 @@ const faultOf = (field: Field<unknown>, isNested: boolean): string | undefined =
         ? 'has an array in `oneOf`: write `oneOf(...words)`'
         : undefined;
     case 'address':
-      return isObject(of?.declaration) ? undefined : 'has `addressOf` without an address';
+      return hasMessages(of) ? undefined : 'has `addressOf` without an address';
     case 'list':
     case 'optional':
       return faultOf(item!, true);

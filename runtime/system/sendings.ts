@@ -14,7 +14,7 @@ import { routingFault } from '../mailbox/router.ts';
 import type { ActorPlace } from './directory.ts';
 import type { Sending } from './thread.ts';
 
-const isService = (to: Address | ServiceKey): to is ServiceKey => 'service' in to;
+export const isService = (to: Address | ServiceKey): to is ServiceKey => 'service' in to;
 
 export const sendsOf = ({ sends }: Actor, config: unknown): Sends =>
   typeof sends === 'function' ? sends(config) : sends;

@@ -4,11 +4,8 @@
  */
 import { compile } from '#native/lanes/layout.ts';
 import type { Actor, Address, ServiceKey } from '../actor.ts';
-import { declarationFaults } from '../mailbox/declaration-faults.ts';
-import { addresseesOf, layoutsOf, sendsOf } from '../system/sendings.ts';
-
-const hasMessages = (to: Address | ServiceKey): boolean =>
-  typeof to?.declaration === 'object' && to.declaration !== null;
+import { declarationFaults, hasMessages } from '../mailbox/declaration-faults.ts';
+import { addresseesOf, isService, layoutsOf, sendsOf } from '../system/sendings.ts';
 
 const partFault = ({ self, core, config, io, offers }: Actor): string | undefined => {
   if (!hasMessages(self)) return '`self` must be the result of `address(name, messages)`';
@@ -44,7 +41,7 @@ export const checkMessages = (actor: Actor, config: unknown, path: string): void
   }
   const faults = [actor.self, ...sends].flatMap((to: Address | ServiceKey) =>
     declarationFaults(to.declaration).map(
-      ({ where, text }) => `${where} of ${'name' in to ? to.name : to.service} ${text}`,
+      ({ where, text }) => `${where} of ${isService(to) ? to.service : to.name} ${text}`,
     ),
   );
   if (faults.length === 0) return;
