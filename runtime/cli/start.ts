@@ -15,6 +15,7 @@ import { formatProblem } from '#runtime/topology/problem.ts';
 import type { Topology } from '#runtime/topology/topology.ts';
 import { readArguments, readDuration } from './arguments.ts';
 import { type CliIo, type Command, EXIT, failure, refuse } from './command.ts';
+import { watchStores } from './deleted-stores.ts';
 import {
   addressSpaceWarning,
   checkMachine,
@@ -234,6 +235,7 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
       return ended(genesis.isMisconfigured ? EXIT.configuration : code);
     }
     const record = await recordOf(topology.view, actorsRoot);
+    const unwatch = watchStores(topology.view.node.dataDir, display.say);
     letThreadsCollect();
     launched = openNode(topology, genesis.value, (event) => events.next(event), record);
     tellStart(launched, display);
@@ -243,6 +245,7 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
     });
     const failed = Promise.race([launched.failed, givenUp]);
     const end = await sessionEnd({ ...launched, failed }, complete, signals, forMs);
+    unwatch();
     if (end.why === 'unstarted') {
       await launched.system.whenStopped;
       await display.close();
