@@ -137,6 +137,12 @@ const unblocked = (signals: Subject<string>, display: Display, deafen: () => voi
   return { ...display, close };
 };
 
+const warnOf = (topology: Topology, display: Display): void => {
+  for (const warning of topology.warnings()) {
+    display.say({ level: 'warn', actor: 'runtime', text: formatProblem(warning), fields: {} });
+  }
+};
+
 /** Logs the progress of startup. */
 const tellStart = ({ system }: Launched, display: Display): void => {
   const beganMs = performance.now();
@@ -220,9 +226,7 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
   const givenUp = failureIn(events);
   const hide = show(events, display);
   try {
-    for (const warning of topology.warnings()) {
-      display.say({ level: 'warn', actor: 'runtime', text: formatProblem(warning), fields: {} });
-    }
+    warnOf(topology, display);
     await declineHugePages().catch((fault: unknown) => {
       const text = 'transparent huge pages cannot be turned off, so this node needs more memory';
       display.say({ level: 'info', actor: 'runtime', text, fields: { reason: String(fault) } });
