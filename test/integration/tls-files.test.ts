@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { createServer } from 'node:tls';
+import { createServer, getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { certificateFault } from '#actors/api/http/tls.ts';
 import { connect } from '#actors/enforcer/backends/kubernetes/connection.ts';
@@ -126,6 +126,18 @@ test.each(Object.entries({ kubernetes, postgres, redis, kafka, email }))(
     expect(await attempt(client, 'sibling.crt')).toEqual(refused);
     expect(await attempt(client, 'root.crt')).not.toMatchObject({ heard: '' });
     expect(await attempt(client, 'issuing.crt')).not.toMatchObject({ heard: '' });
+  },
+);
+
+test.each(Object.entries({ kubernetes, postgres, redis, kafka, email }))(
+  'the client of %s does not fall back on the public authorities if its file of authorities is empty',
+  async (_, client) => {
+    const usual = getCACertificates();
+    setDefaultCACertificates([read('root.crt')]);
+    onTestFinished(() => setDefaultCACertificates(usual));
+    writeFileSync(at('empty.crt'), '');
+    const refused = { heard: '', said: expect.stringContaining('issuer certificate') };
+    expect(await attempt(client, 'empty.crt')).toEqual(refused);
   },
 );
 
