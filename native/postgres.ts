@@ -86,6 +86,7 @@ const REMEDIES: Remedies = {
   ERR_INVALID_URL: `check host and port, and ${ENCODE}; only database.url may list several hosts`,
   ECONNREFUSED: 'nobody listens there: start the server, or correct host and port of the URL',
   ENOENT: 'a file is missing: the password file, a certificate, or the socket of the server',
+  EISDIR: 'a folder is named in place of a file: the password file or a certificate',
   EACCES: 'a file may not be read by this user: the password file, a certificate, or the socket',
   ENOTFOUND: 'the name of the host is not known: correct the URL, or the DNS',
   EAI_AGAIN: 'the name of the host cannot be looked up now: look at the DNS',

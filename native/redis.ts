@@ -2,13 +2,14 @@
  * A Redis connection that reconnects by itself. Its users check whether it is available, and work without it otherwise. No text from
  * here contains a password.
  */
-import { readFileSync } from 'node:fs';
+
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { createClient } from '@redis/client';
 import { trustIn } from './authorities.ts';
 import { CERTIFICATE_REMEDIES } from './certificate-faults.ts';
 import { keyPairFault } from './key-pair.ts';
+import { readNamed } from './named-read.ts';
 import { ENCODE, hasStrayAt, passwordIn } from './postgres.ts';
 
 export type RedisPlace = {
@@ -122,7 +123,7 @@ const contextOf = (named: URLSearchParams): SecureContext => {
   const given = Object.fromEntries(
     Object.entries(TLS_FILES).flatMap(([option, name]) => {
       const file = named.get(name);
-      return file === null ? [] : [[option, readFileSync(file)] as const];
+      return file === null ? [] : [[option, readNamed(file)] as const];
     }),
   );
   const fault = given.cert && given.key && keyPairFault(given.cert, given.key);

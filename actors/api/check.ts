@@ -1,4 +1,5 @@
 /** Validates the API's settings before the node starts. */
+import { fileWarnings } from '#runtime/topology/files.ts';
 import { urlFault, urlWarnings } from '#runtime/topology/urls.ts';
 import {
   actorsOf,
@@ -81,4 +82,5 @@ const issuerFault = (url: string): string | undefined =>
 export const warn: TopologyWarn = (topology) => [
   ...certificateWarnings(topology),
   ...urlWarnings(topology, 'api', { 'accounts.oidc.issuer': issuerFault }),
+  ...fileWarnings(topology, 'api', ['accounts.oidc.clientSecretFile']),
 ];

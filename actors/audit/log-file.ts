@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { diskFault, syncFolderAsync } from '#native/disk.ts';
 import { codeOf } from '#native/disk-refusal.ts';
 import { makeFolderAsync } from '#native/folders.ts';
+import { withPath } from '#native/named-read.ts';
 import type { Crypto, KeyPair } from '#proto/crypto.ts';
 import type { AuditConfig } from './config.ts';
 import { BEGINNING, type Entry, hashOf, sealed } from './entry.ts';
@@ -33,11 +34,16 @@ type Lines = { readonly lines: readonly string[]; readonly tornBytes: number };
  */
 export async function* piecesOf(file: string): AsyncGenerator<Lines> {
   let rest = Buffer.alloc(0);
-  for await (const chunk of createReadStream(file, { highWaterMark: PIECE_BYTES })) {
-    const bytes = Buffer.concat([rest, chunk]);
-    const end = bytes.lastIndexOf(NEW_LINE) + 1;
-    rest = bytes.subarray(end);
-    if (end > 0) yield { lines: bytes.toString('utf8', 0, end - 1).split('\n'), tornBytes: 0 };
+  const chunks = createReadStream(file, { highWaterMark: PIECE_BYTES });
+  try {
+    for await (const chunk of chunks) {
+      const bytes = Buffer.concat([rest, chunk]);
+      const end = bytes.lastIndexOf(NEW_LINE) + 1;
+      rest = bytes.subarray(end);
+      if (end > 0) yield { lines: bytes.toString('utf8', 0, end - 1).split('\n'), tornBytes: 0 };
+    }
+  } catch (fault) {
+    throw withPath(fault, file);
   }
   yield { lines: [], tornBytes: rest.length };
 }

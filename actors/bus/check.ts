@@ -3,6 +3,7 @@ import { accessSync, constants } from 'node:fs';
 import { cannotBeRead, shownVariable } from '#proto/secret-file.ts';
 import { AUDIT_TOPIC, TOPICS } from '#proto/wire/topics.ts';
 import { hasImpossiblePort, TOPIC_NAME } from '#runtime/bus/kafka/access.ts';
+import { fileWarnings } from '#runtime/topology/files.ts';
 import { didYouMean } from '#runtime/topology/nearest.ts';
 import {
   actorsOf,
@@ -93,8 +94,10 @@ const ofBrokers = ({ brokers }: KafkaConfig): Finding[] =>
     hasImpossiblePort(one) ? `${one} cannot be reached: ports go from 1 to 65535` : undefined,
   ]);
 
-export const warn: TopologyWarn = (topology) =>
-  messagesOf(topology, (settings) => [
+export const warn: TopologyWarn = (topology) => [
+  ...messagesOf(topology, (settings) => [
     ['recordBytesMax', tooSmall(settings)],
     ...(settings.driver === 'kafka' ? ofBrokers(settings) : []),
-  ]);
+  ]),
+  ...fileWarnings(topology, 'bus', ['tls.ca']),
+];

@@ -2,12 +2,14 @@
  * Prepares the pinned genesis and the keys before `start` runs the actors. With `genesis.create`, which is meant for
  * one process on loopback, they are created under dataDir at the first start. Otherwise they are read and checked.
  */
+
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { crypto, keyPairIn, readPrivateKey } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';
 import { pinFault } from '#native/genesis-file.ts';
+import { readNamed } from '#native/named-read.ts';
 import { hex } from '#proto/bytes.ts';
 import { CHAIN_ID_CHARACTERS_MAX } from '#proto/consensus/header.ts';
 import type { KeyPair } from '#proto/crypto.ts';
@@ -44,7 +46,7 @@ export const pinRemedy = (genesisFile: string): string =>
 /** A damaged pin must not be reported as a genesis that somebody has changed. */
 export const readPin = (genesisFile: string): Result<string, string> => {
   const file = pinFile(genesisFile);
-  const pinned = readFileSync(file, 'utf8').trim();
+  const pinned = readNamed(file).toString().trim();
   if (/^[\da-f]{64}$/i.test(pinned)) return ok(pinned);
   return err(`${file} holds no hash: restore it, or ${pinRemedy(genesisFile)}`);
 };
@@ -118,7 +120,7 @@ const create = (view: TopologyView): Result<Prepared, string> => {
   const { file } = view.genesis;
   // Resume a first start that died between writing the genesis and its pin. No validator can have used another genesis yet.
   if (existsSync(file) && !existsSync(pinFile(file)) && !hasBegun(view)) {
-    const genesis = parseGenesis(readFileSync(file));
+    const genesis = parseGenesis(readNamed(file));
     if (genesis.ok) pin(file, genesis.value);
   }
   if (existsSync(file) !== existsSync(pinFile(file))) {
@@ -158,7 +160,7 @@ const memberProblem = (view: TopologyView, genesis: Genesis): string | undefined
 };
 
 const check = (view: TopologyView, file: string, sha256: string): Result<Prepared, string> => {
-  const genesis = pinnedGenesis(readFileSync(file), sha256, crypto);
+  const genesis = pinnedGenesis(readNamed(file), sha256, crypto);
   if (!genesis.ok) return err(`genesis file ${file}: ${genesis.error}`);
   const problem = memberProblem(view, genesis.value);
   return problem === undefined
@@ -184,7 +186,7 @@ export const prepareGenesis = (view: TopologyView): Preparation => {
 /** Reads a genesis file without a pin, for commands that show or make one. */
 export const readGenesisFile = (file: string): Result<Genesis, string> => {
   try {
-    return parseGenesis(readFileSync(file));
+    return parseGenesis(readNamed(file));
   } catch {
     return err(`genesis file ${file} cannot be read`);
   }

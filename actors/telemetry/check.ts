@@ -1,4 +1,5 @@
 /** Checks a source before the start: its files exist, and are of the configured kind. */
+import { fileWarnings } from '#runtime/topology/files.ts';
 import { tableFault, urlWarnings } from '#runtime/topology/urls.ts';
 import {
   actorsOf,
@@ -51,5 +52,6 @@ const batchWarnings = (topology: TopologyView): readonly CheckMessage[] =>
 
 export const warn: TopologyWarn = (topology) => [
   ...urlWarnings(topology, 'telemetry', { 'source.url': tableFault }),
+  ...fileWarnings(topology, 'telemetry', ['source.tls.ca']),
   ...batchWarnings(topology),
 ];

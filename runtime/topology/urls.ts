@@ -50,7 +50,7 @@ export const redisFault: Fault = (url) => {
 export const hostFault: Fault = (host) =>
   isHost(host) ? undefined : 'expected a name or an address, without a scheme or a port';
 
-const faultsIn = (settings: unknown, faults: Faults, prefix: string): CheckMessage[] =>
+export const faultsIn = (settings: unknown, faults: Faults, prefix: string): CheckMessage[] =>
   Object.entries(faults).flatMap(([setting, faultOf]) => {
     const value = setting.split('.').reduce((here, key) => Object(here)[key], settings);
     const message = typeof value === 'string' ? faultOf(value) : undefined;

@@ -1,10 +1,11 @@
 /** The e-mail channel. This file builds the content, and nodemailer handles the headers and SMTP. */
+
 import { createHash } from 'node:crypto';
 import { addAbortListener, once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { createTransport } from 'nodemailer';
 import { trustIn } from '#native/authorities.ts';
+import { readNamed } from '#native/named-read.ts';
 import { plain } from '#proto/text.ts';
 import type { EmailSettings } from '../config.ts';
 import type { Notice } from '../notice.ts';
@@ -75,7 +76,7 @@ const serverOf = (settings: EmailSettings) => {
     ...{ ignoreTLS: security === 'none', disableFileAccess: true, disableUrlAccess: true },
     greetingTimeout: timeoutMs,
     ...(loginFile === undefined ? {} : { auth: loginIn(loginFile) }),
-    ...(caFile === undefined ? {} : { tls: trustIn(readFileSync(caFile)) }),
+    ...(caFile === undefined ? {} : { tls: trustIn(readNamed(caFile)) }),
   };
 };
 

@@ -177,6 +177,14 @@ test('a genesis that was lost is not made anew beside a validator that has run',
   expect(existsSync(view.genesis.file)).toBe(false);
 });
 
+test('a folder in place of the genesis is named', async () => {
+  const view = viewOf(freshFolder());
+  await prepare(view);
+  rmSync(view.genesis.file);
+  mkdirSync(view.genesis.file);
+  expect(await prepare(view)).toMatchObject({ error: expect.stringContaining(view.genesis.file) });
+});
+
 test('a genesis that is not the pinned one, not there, or of another key is refused by name', async () => {
   const dataDir = freshFolder();
   const view = viewOf(dataDir);
