@@ -1,6 +1,8 @@
-/** Checks a real firewall against the sources of the same node. */
+/** Checks a real firewall against the sources of the same node, and the networks that it never blocks. */
+import { exemptionWarnings } from '#runtime/topology/exemptions.ts';
 import {
   actorsOf,
+  type CheckMessage,
   type TopologyCheck,
   type TopologyView,
   type TopologyWarn,
@@ -39,7 +41,7 @@ export const check: TopologyCheck = (topology) => {
 };
 
 /** The default source is made-up traffic, whose private addresses may belong to real hosts. */
-export const warn: TopologyWarn = (topology) => {
+const syntheticWarnings = (topology: TopologyView): readonly CheckMessage[] => {
   if (!sourcesOf(topology).some(({ kind }) => kind === 'synthetic')) return [];
   return actorsOf(topology, 'enforcer').flatMap(({ path, config }) => {
     const { backend } = config as EnforcerConfig;
@@ -48,3 +50,8 @@ export const warn: TopologyWarn = (topology) => {
     return [{ path: `${path}.config.backend`, message }];
   });
 };
+
+export const warn: TopologyWarn = (topology) => [
+  ...syntheticWarnings(topology),
+  ...exemptionWarnings(topology, 'enforcer', 'neverBlock'),
+];

@@ -1,5 +1,6 @@
-/** Warns of weights with which no vote is ever held, and of reports that come too seldom to replace an expired policy. */
+/** Warns of settings with which nothing is ever detected or blocked, and of reports that come too seldom to replace an expired policy. */
 import { expectedParameters } from '#native/genesis-file.ts';
+import { exemptionWarnings } from '#runtime/topology/exemptions.ts';
 import { actorsOf, type CheckMessage, type TopologyWarn } from '#runtime/topology/view.ts';
 import type { EnsembleConfig } from './config.ts';
 
@@ -31,8 +32,9 @@ const ofRepeats = (
 
 export const warn: TopologyWarn = (topology) => {
   const firstTtlS = expectedParameters(topology.genesis.file).ttlLadderS[0]!;
-  return actorsOf(topology, 'ensemble').flatMap(({ path, config }) => [
+  const own = actorsOf(topology, 'ensemble').flatMap(({ path, config }) => [
     ...ofWeights(path, config as EnsembleConfig),
     ...ofRepeats(path, config as EnsembleConfig, firstTtlS),
   ]);
+  return [...own, ...exemptionWarnings(topology, 'ensemble', 'protected')];
 };

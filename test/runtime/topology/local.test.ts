@@ -126,6 +126,18 @@ test.each([
   expect(result).toMatchObject({ error: [{ message: expect.stringContaining(advice) }] });
 });
 
+test.for(['enforcer.config.neverBlock', 'detection.ensemble.config.protected'])(
+  'an IPv6 network in %s that includes all of IPv4 is warned of',
+  async (setting) => {
+    const said = (...networks: string[]) => warningsWith(`${setting}=${JSON.stringify(networks)}`);
+    expect(await said('10.0.0.0/8', '::/0')).toEqual([
+      expect.stringContaining(`${setting}: ::/0 includes every IPv4 address`),
+    ]);
+    expect(await said('2000::/3', 'fc00::/7', '::ffff:10.0.0.0/104')).toEqual([]);
+    expect(await said('::/0', '0.0.0.0/0')).toEqual([]);
+  },
+);
+
 test('a pool of an actor that needs all its messages is warned of', async () => {
   const pools = ['features.pool.size=2', 'engines.ml.pool.size=2', 'signer.pool.size=1'];
   expect(await warningsWith(...pools.map((one) => `detection.${one}`))).toEqual([
