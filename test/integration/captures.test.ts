@@ -1,8 +1,12 @@
-import { expect, test } from 'vitest';
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { expect, onTestFinished, test } from 'vitest';
 import { discrepancies, incidentsOf, runSource, warningsOf } from '#test/kit/node/capture-run.ts';
 import { FEW_THREADS } from '#test/kit/node/few-threads.ts';
 import { NO_SPARE } from '#test/kit/node/local-node.ts';
-import { capture, hasData } from '#test/kit/traffic/data.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { capture, flows, hasData } from '#test/kit/traffic/data.ts';
 import { hasTshark } from '#test/kit/traffic/tshark.ts';
 import { countFlows } from '../../bench/kit/flow-count.ts';
 
@@ -18,5 +22,27 @@ test.skipIf(!hasData || !hasTshark)(
     expect(discrepancies(run)).toEqual([]);
     expect(warningsOf(run)).toEqual([]);
     expect(new Set(incidentsOf(run).map(({ type }) => type))).toEqual(new Set(['brute_force']));
+  },
+);
+
+test.skipIf(!hasData)(
+  'the members of a pool of ml share the batches, and their scores reach the detection (needs the data folder)',
+  async () => {
+    const made = temporaryFolder();
+    onTestFinished(made.remove);
+    const file = path.join(made.path, 'flood.csv');
+    const rows = String(gunzipSync(readFileSync(flows('wed')))).split('\n');
+    const flood = rows.filter((row) => row.includes('Hulk')).slice(0, 1500);
+    writeFileSync(file, [rows[0], ...flood].join('\n'));
+    const pool = ['engines.ml.pool={ size: 2 }', 'telemetry.config.batchMax=50'];
+    const set = [NO_SPARE, ...FEW_THREADS.filter((line) => !line.includes('engines.ml'))];
+    const run = await runSource(`flows:${file}`, {
+      set: [...set, ...pool.map((line) => `detection.${line}`)],
+    });
+    expect([...discrepancies(run), ...warningsOf(run)]).toEqual([]);
+    const members = run.report.actors.filter(({ name }) => name.includes('engines.ml.'));
+    expect(members.map(({ messages }) => messages > 1)).toEqual([true, true]);
+    const engines = [...run.payloads.values()].flatMap((payload) => payload.engines);
+    expect(engines.map(({ engine }) => engine)).toContain('ml');
   },
 );
