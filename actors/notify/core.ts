@@ -23,7 +23,7 @@ import { watchQuorum } from './committee.ts';
 import type { NotifyConfig } from './config.ts';
 import { beginAt, isHistory, noteAttempt } from './first-start.ts';
 import { hear } from './hear.ts';
-import { bringForward, tellDue } from './matters.ts';
+import { bringForward, tellDue, tellGathered } from './matters.ts';
 import { forgetClosed, forgetRemoved, newLine, pump, sent } from './outbox.ts';
 import {
   type Commands,
@@ -35,7 +35,9 @@ import {
   type Opened,
   type Self,
   type State,
+  type Stopping,
 } from './state.ts';
+import { beginStop, hasSentAll, isAtEnds, noteEnds, stop } from './stopping.ts';
 
 const SWEEP_MS = 1000;
 const SAVE_MS = 100;
@@ -61,7 +63,7 @@ const steady = (state: State, clockMs: number): number => {
 
 const opened = (
   state: State,
-  { genesis, bookmarks, kept }: Opened,
+  { genesis, bookmarks, kept, uptimeMs }: Opened,
   fx: Fx,
   clockMs: number,
 ): void => {
@@ -72,6 +74,7 @@ const opened = (
   for (const [id, { heardMs }] of kept.detections) if (heardMs === 0) state.unheard.add(id);
   Object.assign(state, kept.times.get('last'));
   state.openedMs = steady(state, clockMs);
+  state.nodeStartMs = Math.floor(clockMs - uptimeMs);
   forgetClosed(state, fx);
   forgetRemoved(state);
   bringForward(state);
@@ -181,7 +184,12 @@ const sweep = (state: State, fx: Fx, atMs: number): void => {
   fx.after(SWEEP_MS, { kind: 'sweep' }, 'sweep');
 };
 
-const step = (state: State, message: Self, fx: Fx, clockMs: number): void => {
+const endReading = (state: State, stopping: Stopping, fx: Fx): void => {
+  if (!stopping.hasRead) tellGathered(state, fx, state.latestMs);
+  stopping.hasRead = true;
+};
+
+const handle = (state: State, message: Self, fx: Fx, clockMs: number): void => {
   const atMs = steady(state, clockMs);
   switch (message.kind) {
     case 'opened':
@@ -195,7 +203,7 @@ const step = (state: State, message: Self, fx: Fx, clockMs: number): void => {
     case 'poll':
       return readOn(state.reading, message.topic, fx);
     case 'fetched':
-      return fetched(state, message, fx, atMs);
+      return state.stopping?.hasRead ? undefined : fetched(state, message, fx, atMs);
     case 'save':
       return save(state, fx);
     case 'saved':
@@ -208,9 +216,25 @@ const step = (state: State, message: Self, fx: Fx, clockMs: number): void => {
     case 'retry':
       state.lines[message.channel].isPausing = false;
       return pump(state, fx);
+    case 'last-ends':
+      return noteEnds(state.stopping!, message.topic, message.result);
+    case 'stop-reading':
+      return endReading(state, state.stopping!, fx);
+    case 'stop':
+      return stop(state, fx);
     default:
       return unreachable(message);
   }
+};
+
+const step = (state: State, message: Self, fx: Fx, clockMs: number): void => {
+  handle(state, message, fx, clockMs);
+  const { stopping } = state;
+  if (stopping === undefined || message.kind === 'stop') return;
+  if (isAtEnds(state, stopping)) endReading(state, stopping, fx);
+  if (!stopping.hasRead) return;
+  save(state, fx);
+  if (hasSentAll(state)) stop(state, fx);
 };
 
 /** `crypto` verifies the signatures of the bus; it is the only outside thing that the core calls. */
@@ -228,7 +252,9 @@ export const createCore = (crypto: Crypto): Core<NotifyConfig, State, Self, Comm
     behind: new Map(),
     caughtUpMs: { anomalies: 0, evidenceRequests: 0, commits: 0, policyUpdates: 0, policyAcks: 0 },
     ...{ openedMs: 0, committedMs: 0, validatorMs: 0, latestMs: 0, aheadMs: 0 },
+    ...{ nodeStartMs: 0, stopping: undefined },
   }),
   start: (_state, fx) => fx.io('open', null),
   step,
+  drain: beginStop,
 });

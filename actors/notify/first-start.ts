@@ -1,7 +1,13 @@
-/** Skips what was on the bus before the first start, and no more, even if the node or the bus fails during that start. */
+/**
+ * Skips what was on the bus before the node's first start with this actor, and no more. The actor starts after detection has begun, and
+ * the node or the bus may fail during that start, so the times of the records decide.
+ */
 import { BEGINNING } from '#runtime/bus/protocol.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 import { drop, type FirstStart, type HeardTopic, keep, type State } from './state.ts';
+
+/** Reading a longer topic from its beginning would delay the first alerts by more than the few seconds that it saves. */
+const RECORDS_MAX = 100_000;
 
 const firstStartOf = ({ kept }: State, topic: HeardTopic): FirstStart | undefined => {
   const found = kept.times.get(topic);
@@ -11,7 +17,7 @@ const firstStartOf = ({ kept }: State, topic: HeardTopic): FirstStart | undefine
 /** Called for each request of a topic's end offsets. Only the answer to the first says where the topic ended at the first start. */
 export const noteAttempt = (state: State, topic: HeardTopic): void => {
   const known = firstStartOf(state, topic);
-  const firstMs = state.latestMs - state.aheadMs;
+  const firstMs = state.nodeStartMs;
   keep(state, 'times', topic, known === undefined ? { firstMs } : { ...known, ends: [] });
 };
 
@@ -22,7 +28,9 @@ export const beginAt = (
   ends: readonly number[],
 ): readonly number[] => {
   const known = firstStartOf(state, topic);
-  if (known?.ends === undefined) {
+  const records = ends.reduce((sum, end) => sum + end, 0);
+  const isSkipped = known?.ends === undefined && records > RECORDS_MAX;
+  if (known === undefined || isSkipped || records === 0) {
     drop(state, 'times', topic);
     return ends;
   }

@@ -93,6 +93,7 @@ export const io: Io<NotifyConfig, Self, Commands> = async (config, port) => {
           genesis,
           bookmarks: bookmarksIn(marks),
           kept: load(store, file),
+          uptimeMs: process.uptime() * 1000,
         });
       },
       rewind: marks.rewind,

@@ -237,3 +237,17 @@ export const tellDue = (state: State, fx: Fx, atMs: number): void => {
   }
   keep(state, 'minute', 'now', minute);
 };
+
+/** Reports what only waits for more to follow, and the summary of this minute so far. The limit and the quiet hours still hold. */
+export const tellGathered = (state: State, fx: Fx, atMs: number): void => {
+  for (const [key, matter] of state.kept.matters) {
+    const isGathering = matter.dueMs > atMs && matter.dueMs <= atMs + state.config.gatherMs;
+    if (isGathering) keep(state, 'matters', key, { ...matter, dueMs: atMs });
+  }
+  tellDue(state, fx, atMs);
+  const minute = state.kept.minute.get('now') ?? NO_MINUTE;
+  if (Object.keys(minute.leftOut).length === 0 || !isToldAt(state, atMs)(minute.worst)) return;
+  // The summary of the previous minute may have been queued in this step, and the time makes the id.
+  enqueue(state, summaryOf(state, minute, atMs + 1), fx);
+  keep(state, 'minute', 'now', { ...minute, leftOut: {}, worst: NO_MINUTE.worst });
+};

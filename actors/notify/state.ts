@@ -104,9 +104,9 @@ export type Queued = {
 
 export type Times = Pick<State, 'committedMs' | 'validatorMs' | 'latestMs'>;
 
-/** The first start of a topic, for as long as its end offsets of that moment are not known. */
+/** The first start of a topic, unless its earlier records were skipped by their offsets. */
 export type FirstStart = {
-  /** By the machine's clock, in Unix ms. */
+  /** When the node started, by the machine's clock, in Unix ms. */
   readonly firstMs: number;
   /** End offsets that were learned later. Only records below them are judged by their time, so a wrong clock hides no others. */
   readonly ends?: readonly number[];
@@ -144,6 +144,8 @@ export type Opened = {
   /** A topic that was never read has none. */
   readonly bookmarks: { readonly [T in HeardTopic]?: Bookmark };
   readonly kept: Kept;
+  /** How long the node has run. */
+  readonly uptimeMs: number;
 };
 
 /**
@@ -152,17 +154,16 @@ export type Opened = {
  */
 export type Outcome = 'delivered' | 'partial' | 'refused' | 'failed';
 
+type Ends = { readonly topic: HeardTopic; readonly result: Answered<typeof bus, 'ends'> };
+
 export type Self =
   | ({ readonly kind: 'opened' } & Opened)
-  | {
-      readonly kind: 'ends';
-      readonly topic: HeardTopic;
-      readonly result: Answered<typeof bus, 'ends'>;
-    }
+  | ({ readonly kind: 'ends' } & Ends)
+  | ({ readonly kind: 'last-ends' } & Ends)
   | { readonly kind: 'begin'; readonly topic: HeardTopic }
   | ReadingSelf<HeardTopic>
   | { readonly kind: 'saved'; readonly records: readonly Finished[]; readonly seq: number }
-  | { readonly kind: 'sweep' }
+  | { readonly kind: 'sweep' | 'stop-reading' | 'stop' }
   | {
       readonly kind: 'sent';
       readonly channel: Channel;
@@ -200,6 +201,13 @@ export type Line = {
   fault: string;
 };
 
+export type Stopping = {
+  /** The end offsets of each topic when the stop began. */
+  readonly ends: { [T in HeardTopic]?: readonly number[] };
+  /** From then on, further records are left on the bus. */
+  hasRead: boolean;
+};
+
 export type State = {
   readonly config: NotifyConfig;
   readonly crypto: Crypto;
@@ -224,6 +232,9 @@ export type State = {
   /** The time of the last step. All times here are monotonic, and run `aheadMs` ahead of a machine clock that was set back. */
   latestMs: number;
   aheadMs: number;
+  /** When the node started, by the machine's clock, in Unix ms. */
+  nodeStartMs: number;
+  stopping: Stopping | undefined;
 };
 
 export type Fx = Effects<Self, Commands>;

@@ -1,14 +1,17 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { expect, onTestFinished, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { discrepancies, incidentsOf, runSource, warningsOf } from '#test/kit/node/capture-run.ts';
 import { FEW_THREADS } from '#test/kit/node/few-threads.ts';
-import { NO_SPARE } from '#test/kit/node/local-node.ts';
+import { LOCAL_TOPOLOGY, NO_SPARE } from '#test/kit/node/local-node.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { capture, flows, hasData } from '#test/kit/traffic/data.ts';
 import { hasTshark } from '#test/kit/traffic/tshark.ts';
 import { countFlows } from '../../bench/kit/flow-count.ts';
+import { closeReceivers, httpReceiver, status } from '../actors/notify/receivers.ts';
+
+afterEach(closeReceivers);
 
 test.skipIf(!hasData || !hasTshark)(
   'packets and flows of a password guesser are those that tshark reads, and it is committed (needs the data folder, tshark)',
@@ -44,5 +47,22 @@ test.skipIf(!hasData)(
     expect(members.map(({ messages }) => messages > 1)).toEqual([true, true]);
     const engines = [...run.payloads.values()].flatMap((payload) => payload.engines);
     expect(engines.map(({ engine }) => engine)).toContain('ml');
+  },
+);
+
+test.skipIf(!hasData)(
+  'the first run of a short capture sends its alert before it ends (needs the data folder)',
+  async () => {
+    const made = temporaryFolder();
+    onTestFinished(made.remove);
+    const { url, received } = await httpReceiver(status(200));
+    const [topology, secretFile] = [path.join(made.path, 'node.yaml'), import.meta.filename];
+    const config = { webhook: { url, secretFile }, gatherMs: 600_000 };
+    const line = { name: 'notify', actor: 'notify', start: 'background', config };
+    writeFileSync(topology, `${readFileSync(LOCAL_TOPOLOGY)}    - ${JSON.stringify(line)}\n`);
+    const file = capture('port_scan__ndpi__synscan.pcap.gz');
+    const run = await runSource(`pcap:${file}`, { topology, set: [NO_SPARE, ...FEW_THREADS] });
+    expect(warningsOf(run)).toEqual([]);
+    expect(received.map(({ body }) => JSON.parse(body))).toMatchObject([{ kind: 'incident' }]);
   },
 );

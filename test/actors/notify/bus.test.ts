@@ -1,7 +1,7 @@
 /** The core with a real bus log, a real store and a receiver on loopback. Only the clock is faked. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { config } from '#actors/notify/config.ts';
 import { createCore } from '#actors/notify/core.ts';
 import { io } from '#actors/notify/io.ts';
@@ -21,6 +21,8 @@ import { commitBy, detection } from './world.ts';
 const folder = temporaryFolder('cybermesh-notify-');
 const secretFile = path.join(folder.path, 'secret');
 writeFileSync(secretFile, 'secret');
+const UPTIME_S = 3;
+beforeEach(() => void vi.spyOn(process, 'uptime').mockReturnValue(UPTIME_S));
 afterEach(closeReceivers);
 afterAll(() => folder.remove());
 
@@ -144,12 +146,27 @@ test.for([
   expect(sources).toEqual(['203.0.113.1', '203.0.113.2']);
 });
 
+test('an incident from between the start of the node and that of this actor is told', async () => {
+  const { url, received } = await httpReceiver(status(200));
+  const bus = busOf('background');
+  appendedMs = START_MS - (UPTIME_S + 1) * 1000;
+  await commit(bus, '203.0.113.1');
+  appendedMs = START_MS - (UPTIME_S - 1) * 1000;
+  await commit(bus, '203.0.113.2');
+  const node = await live(bus, url, freshFolder());
+  await node.pass(20);
+  await node.delivered();
+  await node.close();
+  await bus.close();
+  expect(received.map(({ body }) => JSON.parse(body).facts.source)).toEqual(['203.0.113.2']);
+});
+
 test.for(['the node is killed', 'the bus is away'])(
   'no incident is skipped if %s during the first start',
   async (fault) => {
     const { url, received } = await httpReceiver(status(200));
     const [bus, dataDir] = [busOf(fault), freshFolder()];
-    appendedMs = START_MS - 1000;
+    appendedMs = START_MS - (UPTIME_S + 1) * 1000;
     await commit(bus, '203.0.113.1');
     const away = vi.spyOn(bus, 'ends').mockResolvedValue({ ends: [], committed: [] });
     let node = await live(bus, url, dataDir);

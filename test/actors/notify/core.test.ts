@@ -191,26 +191,26 @@ test('an agent that was away for days is told when it is back', () => {
   expect(sent.at(-1)).toMatchObject({ kind: 'agent-silent', change: 'over' });
 });
 
-test('what was on the bus before the first start is left there, also by the lag of its group', () => {
+test('a long topic is not read at the first start, and is no lag of its group', () => {
   const core = createCore(crypto);
   const state = core.init(config.parse({}));
   const fx = recorder<Self, Commands>();
   const at = { positions: [4], lastRead: [] };
   const bookmarks = { commits: at, anomalies: at, evidenceRequests: at, policyUpdates: at };
-  const opened = { genesis: testGenesis(), kept: newKept() };
+  const opened = { genesis: testGenesis(), kept: newKept(), uptimeMs: 0 };
   core.step(state, { kind: 'opened', ...opened, bookmarks }, fx, 1);
   const asked = fx.take().filter(({ effect }) => effect === 'ask');
   const topicOf = ({ message }: Recorded) => (message as { topic: string }).topic;
   const [question, ...others] = asked.filter((one) => topicOf(one) === TOPICS.policyAcks);
   expect([question?.message, others]).toMatchObject([{ kind: 'ends' }, []]);
   core.step(state, { kind: 'saved', records: [], seq: 0 }, fx, 1);
-  const result = { ok: true, value: { ends: [7, 0], committed: [0, 0] } } as const;
+  const result = { ok: true, value: { ends: [7e5, 0], committed: [0, 0] } } as const;
   core.step(state, { kind: 'ends', topic: 'policyAcks', result }, fx, 2);
   const said = fx.take().map(({ message }) => message);
-  expect(said).toContainEqual(expect.objectContaining({ kind: 'commit', positions: [7, 0] }));
-  expect(said).toContainEqual(expect.objectContaining({ kind: 'fetch', positions: [7, 0] }));
+  expect(said).toContainEqual(expect.objectContaining({ kind: 'commit', positions: [7e5, 0] }));
+  expect(said).toContainEqual(expect.objectContaining({ kind: 'fetch', positions: [7e5, 0] }));
   core.step(state, { kind: 'save' }, fx, 3);
-  const records = [6, -1].map((offset, partition) => ({ topic: 'policyAcks', partition, offset }));
+  const records = [7e5 - 1, -1].map((offset, partition) => ({ partition, offset }));
   expect(fx.take()).toMatchObject([{ command: 'save', argument: { records } }]);
 });
 

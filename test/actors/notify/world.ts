@@ -116,8 +116,13 @@ export const notifier = (settings: object = {}, disk: Kept = newKept(), laterMs 
   const sent: Notice[] = [];
   const answers: Outcome[] = [];
   const away = new Set<Channel>();
-  /** `isWriting`: what is to be saved gets to the disk; else it waits for `write`. */
-  const world = { isUp: true, isWriting: true, clockOffMs: 0, retryAfterMs: 0 };
+  const world = {
+    ...{ isUp: true, clockOffMs: 0, retryAfterMs: 0, hasStopped: false },
+    /** What is to be saved gets to the disk; else it waits for `write`. */
+    isWriting: true,
+    /** How many records of each topic the bus has beyond those that were heard. If undefined, it does not say. */
+    unread: {} as { readonly [topic: string]: number } | undefined,
+  };
   const unwritten: Commands['save'][] = [];
 
   const write = ({ changes, records, seq }: Commands['save']): void => {
@@ -133,7 +138,12 @@ export const notifier = (settings: object = {}, disk: Kept = newKept(), laterMs 
       const bookmarks = Object.fromEntries(
         HEARD.map((topic) => [topic, { positions: [0], lastRead: [] }]),
       );
-      const opened = { genesis: testGenesis(), bookmarks, kept: structuredClone(disk) };
+      const opened = {
+        genesis: testGenesis(),
+        bookmarks,
+        kept: structuredClone(disk),
+        uptimeMs: 0,
+      };
       driver.deliver({ kind: 'opened', ...opened } as unknown as Self);
     }
     if (command === 'save') {
@@ -152,10 +162,17 @@ export const notifier = (settings: object = {}, disk: Kept = newKept(), laterMs 
   };
   const ask = (message: Asked, resume: Asked): void => {
     if (message.kind === 'fetch') polls.set(String(resume.topic), resume);
+    if (message.kind === 'ends' && world.unread !== undefined) {
+      const topic = String(resume.topic);
+      driver.answer(resume, { ends: [(offsets.get(topic) ?? 0) + (world.unread[topic] ?? 0)] });
+    }
   };
   const step: typeof core.step = (now, message, fx, atMs) =>
     core.step(now, message, fx, atMs + world.clockOffMs);
-  const driver = coreDriver({ ...core, step }, state, { ask, io }, START_MS + laterMs);
+  const stop = (): void => {
+    world.hasStopped = true;
+  };
+  const driver = coreDriver({ ...core, step }, state, { ask, io, stop }, START_MS + laterMs);
   driver.settle();
 
   /** The records have been on the bus since `timestampMs`. */
@@ -176,6 +193,7 @@ export const notifier = (settings: object = {}, disk: Kept = newKept(), laterMs 
     hearOld(topic, driver.nowMs, values);
   return {
     ...{ state, disk, sent, answers, away, sending, world, hear, hearOld },
+    drain: driver.drain,
     isFetching: (topic: HeardTopic): boolean => polls.has(topic),
     /** The bus fails the open fetch of a topic. */
     fail: (topic: HeardTopic): void => {

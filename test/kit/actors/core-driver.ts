@@ -12,6 +12,7 @@ export type Hands = {
   readonly reply?: (to: unknown, answer: unknown) => void;
   readonly emit?: (name: string, value: number) => void;
   readonly log?: (effect: Recorded) => void;
+  readonly stop?: () => void;
   /** A line for each message that the core receives (`> kind`) and for each effect that others see. */
   readonly trace?: (line: string) => void;
 };
@@ -41,6 +42,8 @@ export type Driver<Self> = {
   readonly send: (message: Self) => void;
   /** Processes messages and effects until none are left, without advancing the clock. */
   readonly settle: () => void;
+  /** Begins the core's drain, as a coordinated shutdown does. */
+  readonly drain: () => void;
   /** Moves the clock and fires what falls due, in order; `between` is called after each. */
   readonly advance: (ms: number, between?: () => void) => void;
 };
@@ -92,6 +95,7 @@ export const coreDriver = <
     if (one.effect === 'reply') hands.reply?.(one.to, one.answer);
     if (one.effect === 'emit') hands.emit?.(String(one.name), Number(one.value));
     if (one.effect === 'log') hands.log?.(one);
+    if (one.effect === 'stop') hands.stop?.();
     if (one.effect === 'cancel') timers.cancel(one.key);
     if (one.effect === 'after') {
       const dueMs = driver.nowMs + Number(one.delayMs);
@@ -121,6 +125,10 @@ export const coreDriver = <
       settle();
     },
     settle,
+    drain: () => {
+      core.drain?.(state, fx, driver.nowMs);
+      settle();
+    },
     advance: (ms, between) => {
       const untilMs = driver.nowMs + ms;
       for (let due = timers.next(untilMs); due !== undefined; due = timers.next(untilMs)) {

@@ -48,6 +48,8 @@ const readOf = (log: readonly LogLine[]): Read | undefined =>
 export type SourceRunOptions = {
   /** The run's time limit in seconds, 60 by default. */
   readonly forS?: number;
+  /** A copy of config/local.yaml with further lines. */
+  readonly topology?: string;
   /** Further `--set` lines. */
   readonly set?: readonly string[];
   /** Called with the process right after it is launched. */
@@ -57,7 +59,7 @@ export type SourceRunOptions = {
 /** `source` as `--source` takes it, e.g. `pcap:/captures/scan.pcap`. Throws when there is no report. */
 export const runSource = async (
   source: string,
-  { forS = 60, set: more = [], watch }: SourceRunOptions = {},
+  { forS = 60, topology = LOCAL_TOPOLOGY, set: more = [], watch }: SourceRunOptions = {},
 ): Promise<SourceRun> => {
   const made = temporaryFolder('cybermesh-run-');
   try {
@@ -68,7 +70,7 @@ export const runSource = async (
     const startedMs = performance.now();
     const running = launchCybermesh([
       'start',
-      LOCAL_TOPOLOGY,
+      topology,
       ...sets,
       '--source',
       source,
