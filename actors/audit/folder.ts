@@ -6,6 +6,8 @@ import { type CliIo, EXIT, failure } from '#runtime/cli/command.ts';
 import { actorsOf, folderAt } from '#runtime/topology/view.ts';
 
 const DATA_DIR = './data';
+/** What `--data` stands for. By itself it needs no topology. */
+const DATA_SETTING = 'node.dataDir=';
 const TOPOLOGY = /\.(?:ya?ml|json)$/;
 
 export const SET_OPTION = { set: { type: 'string', multiple: true } } as const;
@@ -61,6 +63,9 @@ export const placeOf = async (
   word: string | undefined,
   sets?: readonly string[],
 ): Promise<Result<AuditPaths, number>> => {
+  if (word === undefined && sets?.length === 1 && sets[0]!.startsWith(DATA_SETTING)) {
+    return placeOf(io, sets[0]!.slice(DATA_SETTING.length));
+  }
   const folder = resolve(word ?? DATA_DIR);
   if (word !== undefined && TOPOLOGY.test(word) && !isFolder(folder)) {
     return ofTopology(io, word, sets);

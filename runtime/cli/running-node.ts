@@ -49,8 +49,11 @@ const REASONS: { readonly [code: string]: string } = {
   EINVAL: 'the path is too long for a Unix socket',
 };
 
-/** Connects to the node on a data folder; the error is a sentence. */
-export const connectNode = async (dataDir: string): Promise<Result<ControlClient, string>> => {
+/** Connects to the node on a data folder; the error is a sentence. `remedy` ends it if no node runs there. */
+export const connectNode = async (
+  dataDir: string,
+  remedy = '',
+): Promise<Result<ControlClient, string>> => {
   try {
     return ok(await connectControl(dataDir));
   } catch (fault) {
@@ -59,7 +62,9 @@ export const connectNode = async (dataDir: string): Promise<Result<ControlClient
     const folder = path.dirname(controlPath(dataDir));
     const denied = code === 'EACCES' ? ': only the user who runs the node may ask it' : '';
     const why = REASONS[code ?? ''] ?? `${message}${denied}`;
-    return err(isAbsent ? `no node runs on the data folder ${folder}` : `${folder}: ${why}`);
+    return err(
+      isAbsent ? `no node runs on the data folder ${folder}${remedy}` : `${folder}: ${why}`,
+    );
   }
 };
 

@@ -1,4 +1,5 @@
 /** Asks a node about the incident that is named on the command line. */
+import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { utf8Bytes } from '#proto/bytes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -23,12 +24,14 @@ const OPTIONS = {
 const ID_BYTES_MAX = 128;
 const ANSWER_MS = 20_000;
 const TOPOLOGY = /\.(?:ya?ml|json)$/;
+/** A node that reads a capture ends with it, so this is the usual state when somebody first asks for an explanation. */
+const START_IT = ': start it first; with --source none it reads no traffic';
 
 type Api = { readonly url: string; readonly socket: string };
 
 /** Asks the node that uses this data folder where its API listens. */
 const apiOf = async (dataDir: string): Promise<Result<Api, string>> => {
-  const connected = await connectNode(dataDir);
+  const connected = await connectNode(dataDir, existsSync(dataDir) ? START_IT : '');
   if (!connected.ok) return connected;
   const node = connected.value;
   try {

@@ -213,6 +213,13 @@ test('a topology stands for its data folder, and any other file is refused by it
   }
 });
 
+test('--data names the data folder without a topology', async () => {
+  const listed = await commandLine('audit', 'list', '--data', data.path, '-o', 'json');
+  expect(JSON.parse(listed.out).entries).toHaveLength(COUNT);
+  const other = await commandLine('audit', 'list', '--set', 'node.name=a');
+  expect(other.err).toContain('--set changes a topology');
+});
+
 test("a topology's genesis file names the keys that may sign", async () => {
   const [own, moved] = [path.join(data.path, 'genesis.json'), path.join(data.path, 'moved.json')];
   renameSync(own, moved);

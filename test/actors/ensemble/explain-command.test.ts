@@ -202,6 +202,8 @@ test('where nobody can be asked, the reason is said', async () => {
   expect(await errorOf('x', ...data)).toContain(silence);
   mute.close();
   expect(await errorOf('x', '--data', `${folder.path}/none`)).toContain('no node runs');
+  mkdirSync(`${folder.path}/stopped`);
+  expect(await errorOf('x', '--data', `${folder.path}/stopped`)).toContain('--source none');
   expect(await errorOf()).toContain('the id is missing');
   expect(await errorOf('')).toContain('an id must have 1 to 128 bytes');
   expect(await errorOf('x', '--set', 'a=b')).toContain('name the topology file too');
