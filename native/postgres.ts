@@ -7,7 +7,7 @@ import { inspect } from 'node:util';
 import type pg from 'pg';
 import { cannotBeRead } from '#proto/secret-file.ts';
 import { textOf } from '#proto/text.ts';
-import { trustIn } from './authorities.ts';
+import { neverEmpty, trustIn } from './authorities.ts';
 import { CERTIFICATE_REMEDIES, isOfOwnKey, KEY_PAIR_RULE } from './certificate-faults.ts';
 
 export type ServerPlace = {
@@ -47,7 +47,7 @@ export const connectionTo = ({ url, passwordFile }: ServerPlace): pg.ClientConfi
 
 /** Call this before connecting. `pg` replaces any TLS options that it is given with those of the URL, so they are amended afterwards. */
 export const trustAuthorities = ({ ssl }: { readonly ssl: pg.ClientConfig['ssl'] }): void => {
-  if (typeof ssl === 'object') Object.assign(ssl, trustIn(ssl.ca));
+  if (typeof ssl === 'object') Object.assign(ssl, trustIn(neverEmpty(ssl.ca)));
 };
 
 const HOSTS = /^(\w+:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/;

@@ -2,7 +2,6 @@
  * A Redis connection that reconnects by itself. Its users check whether it is available, and work without it otherwise. No text from
  * here contains a password.
  */
-
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { createClient } from '@redis/client';

@@ -1,5 +1,4 @@
 /** The name under which an installation holds the lease of the projector. */
-
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

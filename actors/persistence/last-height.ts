@@ -2,7 +2,6 @@
  * The height that a database server had when the node stopped. A lower one at the next start shows that it was restored from a
  * backup meanwhile. Nothing in the database itself reveals the acknowledgements that it has lost with that.
  */
-
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeWhole } from '#native/disk.ts';

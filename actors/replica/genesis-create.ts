@@ -2,7 +2,6 @@
  * Prepares the pinned genesis and the keys before `start` runs the actors. With `genesis.create`, which is meant for
  * one process on loopback, they are created under dataDir at the first start. Otherwise they are read and checked.
  */
-
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';

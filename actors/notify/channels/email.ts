@@ -1,5 +1,4 @@
 /** The e-mail channel. This file builds the content, and nodemailer handles the headers and SMTP. */
-
 import { createHash } from 'node:crypto';
 import { addAbortListener, once } from 'node:events';
 import { connect, type Socket } from 'node:net';

@@ -1,4 +1,5 @@
 /** Reads the credentials that the settings name, from files and variables, into the form that the client needs. */
+import { neverEmpty } from '#native/authorities.ts';
 import { readSecretText } from '#native/secret-text.ts';
 import { shownVariable } from '#proto/secret-file.ts';
 import type { SaslSettings, TlsSettings } from './access.ts';
@@ -23,7 +24,7 @@ export const tlsOf = (at: string, tls: TlsSettings | undefined): Tls | undefined
   return {
     ...(servername === undefined ? {} : { servername }),
     get ca() {
-      return ca!();
+      return neverEmpty(ca!());
     },
     get cert() {
       return cert!();
