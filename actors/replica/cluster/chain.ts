@@ -1,9 +1,10 @@
 /** Creates a cluster's keys and genesis in one folder at its first start. This is meant for trials on one machine. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { crypto } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';
 import { makeFolder } from '#native/folders.ts';
+import { readNamed } from '#native/named-read.ts';
 import { hex } from '#proto/bytes.ts';
 import {
   configHash,
@@ -88,7 +89,7 @@ export const prepareChain = (
     const pin = readPin(file);
     if (!pin.ok) return pin;
     const sha256 = pin.value;
-    const pinned = pinnedGenesis(readFileSync(file), sha256, crypto);
+    const pinned = pinnedGenesis(readNamed(file), sha256, crypto);
     return pinned.ok ? ok({ file, sha256 }) : err(`genesis file ${file}: ${pinned.error}`);
   } catch (error) {
     return err(error instanceof Error ? error.message : String(error));
