@@ -3,6 +3,7 @@ import { fileWarnings } from '#runtime/topology/files.ts';
 import { urlFault, urlWarnings } from '#runtime/topology/urls.ts';
 import {
   actorsOf,
+  localActorsOf,
   type TopologyCheck,
   type TopologyView,
   type TopologyWarn,
@@ -67,9 +68,7 @@ export const check: TopologyCheck = (topology) =>
 
 /** These are no errors, because commands such as `panic` and `users` read the topology too, and need no certificate. */
 const certificateWarnings = (topology: TopologyView) =>
-  actorsOf(topology, 'api').flatMap((actor) => {
-    // The files of another node are on another machine.
-    if (actor.at !== undefined && actor.at !== topology.node.name) return [];
+  localActorsOf(topology, 'api').flatMap((actor) => {
     const { tls } = config.parse(actor.config);
     const message = tls && certificateFault(tls);
     return message === undefined ? [] : [{ path: `${actor.path}.config.tls`, message }];

@@ -4,16 +4,12 @@
  * Nor does one apply to an anomaly until it is saved, because the store answers with the reports that came before it.
  */
 import { bus } from '#runtime/bus/protocol.ts';
+import { isReadTo } from '#runtime/bus/reading.ts';
 import { touched } from './ledger.ts';
 import { elapse, overdue } from './lifecycle.ts';
-import { type Backlog, type Fx, REPORTING, type Self, type State } from './state.ts';
+import { type Fx, REPORTING, type Self, type State } from './state.ts';
 
 export const ENDS_DEADLINE_MS = 2000;
-
-const isRead = ({ reading }: State, { ends }: Backlog): boolean =>
-  REPORTING.every((topic) =>
-    ends[topic]?.every((end, part) => Math.max(0, reading.subs[topic].positions[part] ?? 0) >= end),
-  );
 
 const endOverdue = ({ ledger, config }: State, fx: Fx, asOfMs: number): void => {
   for (const anomaly of [...ledger.open.values()]) {
@@ -27,8 +23,8 @@ const endOverdue = ({ ledger, config }: State, fx: Fx, asOfMs: number): void => 
 
 /** Called for each sweep. The bus is asked only while an anomaly is overdue. */
 export const applyDeadlines = (state: State, fx: Fx, atMs: number): void => {
-  const { ledger, config, backlog } = state;
-  if (backlog !== undefined && !state.reading.saving && isRead(state, backlog)) {
+  const { ledger, config, backlog, reading } = state;
+  if (backlog !== undefined && !reading.saving && isReadTo(reading, REPORTING, backlog.ends)) {
     endOverdue(state, fx, backlog.asOfMs);
     state.backlog = undefined;
   }

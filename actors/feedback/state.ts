@@ -44,7 +44,7 @@ export const REPORTING = ['evidenceRequests', 'commits'] as const;
 type ReportingTopic = (typeof REPORTING)[number];
 
 /** The end offsets, by partition, below which are all reports that were on the bus at `asOfMs` (Unix ms). */
-export type Backlog = {
+type Backlog = {
   readonly asOfMs: number;
   readonly ends: { [T in ReportingTopic]?: readonly number[] };
 };

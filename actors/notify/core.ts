@@ -9,6 +9,7 @@ import { TOPICS } from '#proto/wire/topics.ts';
 import type { Answered, Core } from '#runtime/actor.ts';
 import { bus } from '#runtime/bus/protocol.ts';
 import {
+  isReadTo,
   newReading,
   readOn,
   received,
@@ -37,7 +38,7 @@ import {
   type State,
   type Stopping,
 } from './state.ts';
-import { beginStop, hasSentAll, isAtEnds, noteEnds, stop } from './stopping.ts';
+import { beginStop, hasSentAll, noteEnds, stop } from './stopping.ts';
 
 const SWEEP_MS = 1000;
 const SAVE_MS = 100;
@@ -231,7 +232,7 @@ const step = (state: State, message: Self, fx: Fx, clockMs: number): void => {
   handle(state, message, fx, clockMs);
   const { stopping } = state;
   if (stopping === undefined || message.kind === 'stop') return;
-  if (isAtEnds(state, stopping)) endReading(state, stopping, fx);
+  if (isReadTo(state.reading, HEARD, stopping.ends)) endReading(state, stopping, fx);
   if (!stopping.hasRead) return;
   save(state, fx);
   if (hasSentAll(state)) stop(state, fx);

@@ -29,13 +29,6 @@ export const noteEnds = (
   ends[topic] = result.ok ? result.value.ends : [];
 };
 
-/** Whether every topic has been read up to where it ended when the stop began. */
-export const isAtEnds = ({ reading }: State, { ends }: Stopping): boolean =>
-  HEARD.every((topic) => {
-    const { positions } = reading.subs[topic];
-    return ends[topic]?.every((end, partition) => Math.max(0, positions[partition] ?? 0) >= end);
-  });
-
 /** A channel whose receiver has failed is not waited for. */
 export const hasSentAll = ({ reading, lines }: State): boolean =>
   !reading.saving && Object.values(lines).every(({ sending }) => sending === '');

@@ -84,6 +84,16 @@ export const recognized = <T extends string>(
   fx.after(RECOGNIZE_RETRY_MS, { kind: 'poll', topic }, `poll-${topic}`);
 };
 
+/** Whether these topics have been fetched up to the given end offsets. A topic whose ends are not known yet has not. */
+export const isReadTo = <T extends string, K extends T>(
+  { subs }: Reading<T>,
+  topics: readonly K[],
+  ends: { readonly [topic in K]?: readonly number[] },
+): boolean =>
+  topics.every((topic) =>
+    ends[topic]?.every((end, part) => Math.max(0, subs[topic].positions[part] ?? 0) >= end),
+  );
+
 export const saveSoon = <T extends string>({ saving, saveMs }: Reading<T>, fx: Fx<T>): void => {
   if (!saving) fx.after(saveMs, { kind: 'save' }, 'save');
 };

@@ -5,7 +5,7 @@
 import { accessSync, constants, statSync } from 'node:fs';
 import { cannotBeRead, shownFile } from '#proto/secret-file.ts';
 import { faultsIn } from './urls.ts';
-import { actorsOf, type CheckMessage, type TopologyView } from './view.ts';
+import { type CheckMessage, localActorsOf, type TopologyView } from './view.ts';
 
 /** The file is not opened, because reading a pipe would block or use it up. */
 const fileFault = (file: string): string | undefined => {
@@ -19,14 +19,14 @@ const fileFault = (file: string): string | undefined => {
   }
 };
 
-/** Checks these settings of every such actor on this node. The files of another node are on another machine. */
+/** Checks these settings of every such actor on this node. */
 export const fileWarnings = (
   topology: TopologyView,
   actor: string,
   settings: readonly string[],
 ): CheckMessage[] => {
   const faults = Object.fromEntries(settings.map((setting) => [setting, fileFault]));
-  return actorsOf(topology, actor)
-    .filter(({ at }) => at === undefined || at === topology.node.name)
-    .flatMap(({ path, config }) => faultsIn(config, faults, `${path}.config.`));
+  return localActorsOf(topology, actor).flatMap(({ path, config }) =>
+    faultsIn(config, faults, `${path}.config.`),
+  );
 };

@@ -69,6 +69,10 @@ export type TopologyNote = (topology: TopologyView) => string | undefined;
 export const actorsOf = (topology: TopologyView, actor: string): readonly ActorView[] =>
   topology.actors.filter((one) => one.actor === actor);
 
+/** Those of them that run on this node, for checks of files. The files of another node are on another machine. */
+export const localActorsOf = (topology: TopologyView, actor: string): readonly ActorView[] =>
+  actorsOf(topology, actor).filter(({ at }) => at === undefined || at === topology.node.name);
+
 /** The folder of the actor or group at this path of the tree. */
 export const folderAt = (dataDir: string, path: string): string =>
   join(dataDir, ...path.split('.'));
