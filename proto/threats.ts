@@ -4,6 +4,7 @@
  * windows of the batch, in their order), one column a threat; NaN = the engine abstains for that
  * subject and threat.
  */
+import { lookupTable } from './lookup-table.ts';
 
 export const THREATS = [
   'ddos',
@@ -32,6 +33,23 @@ export const THREAT_INDEX: { readonly [T in Threat]: number } = {
 
 export const isThreat = (text: string): text is Threat =>
   (THREATS as readonly string[]).includes(text);
+
+const THREAT_WORDS = lookupTable<string>({
+  ddos: 'distributed denial of service',
+  dos: 'denial of service',
+  port_scan: 'port scan',
+  brute_force: 'password guessing',
+  malware_c2: 'intrusion or command and control',
+  data_exfil: 'data exfiltration',
+  anomaly: 'unusual behaviour',
+});
+
+/** An incident in words, such as `port scan from 198.51.100.7 against 192.0.2.10`. An empty address is left out. */
+export const headingOf = (threat: string, source: string, target: string): string => {
+  const from = source === '' ? '' : ` from ${source}`;
+  const against = target === '' ? '' : ` against ${target}`;
+  return `${THREAT_WORDS[threat] ?? threat}${from}${against}`;
+};
 
 /** Whether a threat is a denial of service, from one source or from many. */
 export const isDenial = (threat: string | undefined): boolean =>

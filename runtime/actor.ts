@@ -266,8 +266,13 @@ export type SystemEvent =
   | { readonly kind: 'ready' }
   /** The newest value of a named fact that is not a number (a state root), shown by status and report. */
   | { readonly kind: 'fact'; readonly name: string; readonly value: string }
-  /** A line for the live view: the newest policies, blocks and alerts. */
-  | { readonly kind: 'notice'; readonly topic: string; readonly text: string };
+  /** A line for the live view: the newest incidents, policies and alerts. The log also shows `fields`. */
+  | {
+      readonly kind: 'notice';
+      readonly topic: string;
+      readonly text: string;
+      readonly fields?: LogFields;
+    };
 
 /**
  * The decision logic of an actor. It uses no clock, randomness, await or I/O. `atMs` is Unix milliseconds, read once per pass over

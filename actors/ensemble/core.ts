@@ -39,6 +39,7 @@ import type { EnsembleConfig } from './config.ts';
 import { type Deciding, decide, growthDue } from './decide.ts';
 import { newIncidents } from './incidents.ts';
 import { askThresholds, type LearnedSelf, thresholdsIn } from './learned.ts';
+import { noticeOf } from './notice.ts';
 import {
   answered,
   answeredUpTo,
@@ -316,7 +317,10 @@ const onPublished = (
   if (message.epoch !== state.epoch) return;
   const { seq, id, outcome } = message;
   pruneIds(state.outbox, state.deciding);
-  if (!answered(state.outbox, seq, id, outcome !== 'dropped')) return;
+  const isKept = outcome !== 'dropped';
+  const answer = answered(state.outbox, seq, id, isKept);
+  if (answer === undefined) return;
+  if (isKept) fx.signal(noticeOf(answer));
   send(state, fx);
   settle(state, fx);
 };

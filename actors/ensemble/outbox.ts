@@ -91,13 +91,21 @@ export const due = (outbox: Outbox): Detection[] => {
 /** Makes all unanswered detections due again after the signer has terminated. */
 export const unsend = (outbox: Outbox): void => outbox.sent.clear();
 
+/** `firstId` is the id of the incident's first report, or `id` if that was dropped. */
+export type Answer = { readonly report: Telling; readonly id: string; readonly firstId: string };
+
 /**
- * Records the signer's answer that detection `seq` has the id `id`. If `kept`, later reports cite that id. Returns false if the
+ * Records the signer's answer that detection `seq` has the id `id`. If `kept`, later reports cite that id. Returns undefined if the
  * detection was not in flight, as with a repeated answer.
  */
-export const answered = (outbox: Outbox, seq: number, id: string, kept: boolean): boolean => {
+export const answered = (
+  outbox: Outbox,
+  seq: number,
+  id: string,
+  kept: boolean,
+): Answer | undefined => {
   const report = outbox.bySeq.get(seq)?.report;
-  if (report === undefined || !outbox.sent.delete(seq)) return false;
+  if (report === undefined || !outbox.sent.delete(seq)) return undefined;
   outbox.bySeq.delete(seq);
   if (report.telling === 1) {
     put(outbox.ids, report.incident, kept ? id : '', outbox.idsMax);
@@ -107,7 +115,7 @@ export const answered = (outbox: Outbox, seq: number, id: string, kept: boolean)
     const first = peek(outbox.ids, report.incident);
     if (first !== undefined) touch(outbox.ids, report.incident, first, outbox.idsMax);
   }
-  return true;
+  return { report, id, firstId: peek(outbox.ids, report.incident) || id };
 };
 
 /**

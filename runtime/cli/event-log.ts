@@ -33,7 +33,7 @@ const ofSignal = (event: RuntimeEvent & { readonly kind: 'signal' }): LogLine =>
     case 'fact':
       return line('debug', path, `${said.name} ${said.value}`, { [said.name]: said.value });
     case 'notice':
-      return line('info', path, said.text, { topic: said.topic });
+      return line('info', path, said.text, { ...withCodes({ ...said.fields }), topic: said.topic });
     default:
       // An actor in plain JavaScript may signal anything.
       return line('warn', path, `unknown signal: ${inspected(said satisfies never)}`);

@@ -8,7 +8,8 @@ import type { LogFields } from '#runtime/actor.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
 import { canRedraw } from '#runtime/live/screen.ts';
 import { openLog } from '#runtime/log.ts';
-import { type Report, reportOf, reportTable } from '#runtime/metrics/report.ts';
+import { incidentList } from '#runtime/metrics/incident-list.ts';
+import { reportOf, reportTable } from '#runtime/metrics/report.ts';
 import { actorNodes, type Snapshot } from '#runtime/metrics/snapshot.ts';
 import { loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
@@ -47,6 +48,10 @@ import { viewHeader } from './view-header.ts';
 /** How long to wait for native calls after a normal shutdown, and after a second Ctrl-C. */
 const NATIVE_END_MS = 10_000;
 const NATIVE_FORCED_MS = 1000;
+
+const HUGE_PAGES_STAY =
+  'transparent huge pages cannot be turned off, so this node needs more memory';
+const MEMORY_STAYS = 'freed memory cannot be given back to the system';
 
 /** The default topology, which runs everything in one process on synthetic traffic. */
 const OWN_TOPOLOGY = fileURLToPath(new URL('../../config/local.yaml', import.meta.url));
@@ -143,11 +148,13 @@ const warnOf = (topology: Topology, display: Display): void => {
   }
 };
 
+const inform = (display: Display, text: string, fields: LogFields = {}): void =>
+  display.say({ level: 'info', actor: 'runtime', text, fields });
+
 /** Logs the progress of startup. */
 const tellStart = ({ system }: Launched, display: Display): void => {
   const beganMs = performance.now();
-  const say = (text: string, fields: LogFields = {}): void =>
-    display.say({ level: 'info', actor: 'runtime', text, fields });
+  const say = (text: string, fields?: LogFields): void => inform(display, text, fields);
   const sinceMs = (): number => Math.round(performance.now() - beganMs);
   say(`${actorNodes(system.tree()).length} actors start`);
   const missing = (): string[] =>
@@ -171,9 +178,7 @@ const finish = async (
   end: SessionEnd,
   io: CliIo,
   display: Display,
-): Promise<Report> => {
-  const say = (text: string): void =>
-    display.say({ level: 'info', actor: 'runtime', text, fields: {} });
+): Promise<Snapshot> => {
   display.stopping(end.text);
   const stopped = await system.stop();
   const hadStarted = await system.whenStarted.then(
@@ -183,10 +188,10 @@ const finish = async (
   // A stop during the start is much shorter, so that actors miss its end through no fault of theirs.
   const why = hadStarted ? 'late' : 'the node was still starting, so it did not wait for';
   const late = stopped.late.length === 0 ? '' : `; ${why}: ${stopped.late.join(', ')}`;
-  say(`stopped in ${Math.round(stopped.elapsedMs)} ms${late}`);
+  inform(display, `stopped in ${Math.round(stopped.elapsedMs)} ms${late}`);
   await display.close();
   if (isLive(io)) io.out(`stopped: ${end.text}${late}`);
-  return reportOf(system.snapshot());
+  return system.snapshot();
 };
 
 type Ended = {
@@ -224,13 +229,14 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
   const complete = new ReplaySubject<RuntimeEvent>(1);
   events.pipe(filter(isComplete)).subscribe(complete);
   const givenUp = failureIn(events);
+  const found = incidentList();
+  events.subscribe(found.hear);
   const hide = show(events, display);
   try {
     warnOf(topology, display);
-    await declineHugePages().catch((fault: unknown) => {
-      const text = 'transparent huge pages cannot be turned off, so this node needs more memory';
-      display.say({ level: 'info', actor: 'runtime', text, fields: { reason: String(fault) } });
-    });
+    await declineHugePages().catch((fault: unknown) =>
+      inform(display, HUGE_PAGES_STAY, { reason: String(fault) }),
+    );
     const genesis = await prepareActors(topology.view, actorsRoot);
     if (!genesis.ok) {
       // Ctrl-C may have caused the failure, by ending a program as it was started.
@@ -243,10 +249,7 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
     letThreadsCollect();
     launched = openNode(topology, genesis.value, (event) => events.next(event), record);
     tellStart(launched, display);
-    keepTrimming((reason) => {
-      const text = 'freed memory cannot be given back to the system';
-      display.say({ level: 'info', actor: 'runtime', text, fields: { reason } });
-    });
+    keepTrimming((reason) => inform(display, MEMORY_STAYS, { reason }));
     const failed = Promise.race([launched.failed, givenUp]);
     const end = await sessionEnd({ ...launched, failed }, complete, signals, forMs);
     unwatch();
@@ -255,7 +258,7 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
       await display.close();
       return ended(failure(io, end.text));
     }
-    const report = await finish(launched, end, io, display);
+    const report = reportOf(await finish(launched, end, io, display), found.incidents());
     if (io.json) io.out(JSON.stringify(report));
     else if (forMs !== undefined || end.why === 'complete') io.out(reportTable(report));
     return ended(end.why === 'failed' ? failure({ ...io, json: false }, end.text) : EXIT.ok);

@@ -1,4 +1,6 @@
 /** The report of a run: what went through, how fast, and what went wrong. */
+import { shortId } from '#proto/incident-notice.ts';
+import type { Incidents } from './incident-list.ts';
 import {
   actorNodes,
   counterOf,
@@ -45,9 +47,10 @@ export type Report = {
   }[];
   readonly deadLetters: Snapshot['deadLetters'];
   readonly stateRoots: { readonly [validator: string]: string };
+  readonly incidents: Incidents;
 };
 
-export const reportOf = (snapshot: Snapshot): Report => ({
+export const reportOf = (snapshot: Snapshot, incidents: Incidents): Report => ({
   stages: stagesOf(snapshot),
   consensus: {
     height: gaugeOf(snapshot, 'replica', 'consensus_height'),
@@ -74,16 +77,18 @@ export const reportOf = (snapshot: Snapshot): Report => ({
     byReason: snapshot.deadLetters.byReason,
   },
   stateRoots: stateRootsOf(snapshot.tree),
+  incidents,
 });
 
 const quantiles = (value: Quantiles | null): string =>
   value === null ? 'nothing observed' : `p50 ${value.p50} ms, p99 ${value.p99} ms`;
 
-const columns = (rows: readonly (readonly string[])[], isNamed = true): string[] => {
+/** The first `texts` columns are aligned left, and the others right. */
+const columns = (rows: readonly (readonly string[])[], texts = 1): string[] => {
   const widths = rows[0]!.map((_, k) => Math.max(...rows.map((row) => row[k]!.length)));
   return rows.map((row) =>
     `  ${row
-      .map((cell, k) => (k === 0 && isNamed ? cell.padEnd(widths[k]!) : cell.padStart(widths[k]!)))
+      .map((cell, k) => (k < texts ? cell.padEnd(widths[k]!) : cell.padStart(widths[k]!)))
       .join('  ')}`.trimEnd(),
   );
 };
@@ -97,11 +102,37 @@ const rootLines = (report: Report): string[] => {
   return ['', `State roots (${verdict})`, ...rows];
 };
 
+const INCIDENTS_SHOWN = 20;
+
+/** A table's clock can be so wrong that no date exists for it. */
+const utc = (ms: number): string => (new Date(ms).toJSON() ?? '-').slice(0, 19).replace('T', ' ');
+
+const incidentLines = ({ listed, omitted }: Incidents): string[] => {
+  if (listed.length === 0) return [];
+  const shown = listed.slice(0, INCIDENTS_SHOWN);
+  const rows = shown.map((one) => [
+    shortId(one.id),
+    utc(one.firstSeenMs),
+    one.threat,
+    one.source || '-',
+    one.target || '-',
+    `${one.severity}`,
+  ]);
+  const total = listed.length + omitted;
+  return [
+    '',
+    total > shown.length ? `Incidents (the ${shown.length} most severe of ${total})` : 'Incidents',
+    ...columns([['id', 'first seen (UTC)', 'threat', 'source', 'target', 'severity'], ...rows], 5),
+    '',
+    'For `explain <id>` and the dashboard, start the node again with --source none.',
+  ];
+};
+
 /** The report as text for people. */
 export const reportTable = (report: Report): string => {
   const { consensus, latencyMs, deadLetters } = report;
   const counts = STAGES.map(([stage]) => `${report.stages[stage]}`);
-  const stages = columns([STAGES.map(([stage]) => stage), counts], false);
+  const stages = columns([STAGES.map(([stage]) => stage), counts], 0);
   const actors = columns([
     ['actor', 'messages', 'deepest mailbox', 'restarts'],
     ...report.actors.map((one) => [
@@ -132,5 +163,6 @@ export const reportTable = (report: Report): string => {
     '',
     `Dead letters: ${deadLetters.total}${letters.length > 0 ? ` (${letters.join(', ')})` : ''}`,
     ...rootLines(report),
+    ...incidentLines(report.incidents),
   ].join('\n');
 };

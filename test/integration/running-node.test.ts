@@ -27,7 +27,7 @@ import { blockOf } from '#proto/consensus/committed.ts';
 import { genesisCommittee, parseGenesis } from '#proto/genesis.ts';
 import { verifyProof } from '#proto/merkle.ts';
 import { TOTALS_KEY } from '#proto/state.ts';
-import { reportOf } from '#runtime/metrics/report.ts';
+import { stagesOf } from '#runtime/metrics/snapshot.ts';
 import type { Span } from '#runtime/trace/sightings.ts';
 import { type Hop, traceTrees } from '#runtime/trace/tree.ts';
 import { until } from '#test/kit/actors/system.ts';
@@ -44,7 +44,7 @@ const dataDir = freshFolder();
 let node: LocalNode;
 const base = (): string => `http://127.0.0.1:${node.apiPort}/api/v1`;
 const get = <T>(path: string): Promise<T> => answerOf<T>(base() + path);
-const stages = () => reportOf(node.system.snapshot()).stages;
+const stages = () => stagesOf(node.system.snapshot());
 
 /** The tests run in sequence on one node, which has acknowledged policies for synthetic traffic. */
 beforeAll(async () => {

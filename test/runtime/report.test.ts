@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
-import { reportOf, reportTable } from '#runtime/metrics/report.ts';
+import { reportTable, reportOf as reportWith } from '#runtime/metrics/report.ts';
+import type { Snapshot } from '#runtime/metrics/snapshot.ts';
 import { sampleSnapshot } from '#test/kit/actors/snapshots.ts';
+
+const reportOf = (snapshot: Snapshot) => reportWith(snapshot, { listed: [], omitted: 0 });
 
 test('the report has the stages of the pipeline; of several validators the one that is furthest', () => {
   expect(reportOf(sampleSnapshot()).stages).toEqual({

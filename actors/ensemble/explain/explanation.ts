@@ -4,6 +4,7 @@
  */
 import { type AnomalyPayload, checkAnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
+import { headingOf } from '#proto/threats.ts';
 import { COUNTED_AT } from '../flow-times.ts';
 import { type Action, actionsOf, type Site } from './actions.ts';
 import { agentsOf } from './agents.ts';
@@ -14,7 +15,7 @@ import { figure, lasting, moment, percent } from './figures.ts';
 import type { Known, KnownAnomaly } from './known.ts';
 import { type Packets, packetsOf } from './packets.ts';
 import { isArpStorm, isStorm, STORM_ADVICE } from './storms.ts';
-import { reasonWords, THREAT_WORDS } from './words.ts';
+import { reasonWords } from './words.ts';
 
 export type Judgement = {
   readonly engine: string;
@@ -156,10 +157,8 @@ const headlineOf = ({ anomaly, policy }: Known): string => {
     return `${policy.action} ${policy.targets.join(', ')}, ${who}`;
   }
   const { type, srcIp, dstIp, severity, confidence } = anomaly;
-  const from = srcIp === '' ? '' : ` from ${srcIp}`;
-  const to = dstIp === '' ? '' : ` against ${dstIp}`;
   const how = `severity ${severity} of 10, confidence ${figure(confidence)}`;
-  return `${THREAT_WORDS[type] ?? type}${from}${to}: ${how}`;
+  return `${headingOf(type, srcIp, dstIp)}: ${how}`;
 };
 
 const judgementOf = (anomaly: KnownAnomaly | undefined): readonly string[] => {

@@ -5,16 +5,6 @@ import { lookupTable } from '#proto/lookup-table.ts';
 import { figure } from './figures.ts';
 import { habitWords } from './habit-words.ts';
 
-export const THREAT_WORDS = lookupTable<string>({
-  ddos: 'distributed denial of service',
-  dos: 'denial of service',
-  port_scan: 'port scan',
-  brute_force: 'password guessing',
-  malware_c2: 'intrusion or command and control',
-  data_exfil: 'data exfiltration',
-  anomaly: 'unusual behaviour',
-});
-
 /** What the rules recognise in single segments. `(s)` marks a plural: one of these is enough for a report. */
 const INTRUSION_WORDS: { readonly [kind in Intrusion]: string } & {
   readonly [name: string]: string;

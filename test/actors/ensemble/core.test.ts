@@ -190,7 +190,7 @@ test('thousands of detections are not sent at once, because they would fill the 
 test('an answer that comes twice counts once', () => {
   const h = host();
   expect(told(scansAtOnce(h, 2), 'signer')).toHaveLength(2);
-  expect(h.step(published(1, 'id-a'))).toEqual([]);
+  expect(h.step(published(1, 'id-a'))).toMatchObject([{ effect: 'signal' }]);
   expect(h.step(published(1, 'id-a'))).toEqual([]);
   expect(told(h.step(published(2, 'id-b')), 'telemetry')).toEqual([
     { kind: 'processed', epoch: 1, seq: 1 },

@@ -157,6 +157,13 @@ export const discrepancies = (run: SourceRun): string[] => {
   counted(acks.failed, 'policies failed at the enforcer');
   counted(missingIn(policies.keys(), acks.applied), 'policies without an ack');
   counted(missingIn(acks.applied, policies.keys()), 'acks without a policy');
+  const { listed, omitted } = run.report.incidents;
+  const firstIds = [...run.payloads].map(([id, { previous }]) => previous || id);
+  const unlisted = missingIn(
+    new Set(firstIds),
+    listed.map(({ firstId }) => firstId),
+  );
+  counted(unlisted.slice(omitted), 'incidents missing from the report');
   return problems;
 };
 
