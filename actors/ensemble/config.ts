@@ -154,6 +154,14 @@ export const config = z.strictObject({
     .describe(
       'An engine that has not scored a batch within this time abstains; recordings wait for it',
     ),
+  thresholdsWaitMs: z
+    .int()
+    .min(0)
+    .max(300_000)
+    .default(0)
+    .describe(
+      'How long a recording waits after a start for the thresholds that `feedback` on this node has learned; live traffic never waits',
+    ),
   pendingMax: z
     .int()
     .min(1)

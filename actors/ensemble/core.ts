@@ -3,7 +3,7 @@
  * the signer has answered for every detection of a batch. All state belongs to one epoch.
  */
 
-import { type feedback, learning } from '#actors/feedback/protocol.ts';
+import { learning } from '#actors/feedback/protocol.ts';
 import { math } from '#actors/math/protocol.ts';
 import { ml } from '#actors/ml/protocol.ts';
 import { rules } from '#actors/rules/protocol.ts';
@@ -13,16 +13,7 @@ import type { Crypto } from '#proto/crypto.ts';
 import { parseCidr } from '#proto/ip.ts';
 import { newLru } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
-import { THREATS } from '#proto/threats.ts';
-import type {
-  Address,
-  Answered,
-  Core,
-  Effects,
-  Listing,
-  MessagesTo,
-  Terminated,
-} from '#runtime/actor.ts';
+import type { Address, Core, Effects, MessagesTo, Terminated } from '#runtime/actor.ts';
 import { countBatch } from './batch-metrics.ts';
 import {
   type BatchMessage,
@@ -38,7 +29,7 @@ import {
 import type { EnsembleConfig } from './config.ts';
 import { type Deciding, decide, growthDue } from './decide.ts';
 import { newIncidents } from './incidents.ts';
-import { askThresholds, type LearnedSelf, thresholdsIn } from './learned.ts';
+import { holdsBack, type LearnedSelf, type Learner, learn, newLearner } from './learned.ts';
 import { noticeOf } from './notice.ts';
 import {
   answered,
@@ -77,8 +68,7 @@ type Fx = Effects<Self>;
 export type State = {
   /** The configuration, with the thresholds that are in force. */
   config: EnsembleConfig;
-  readonly configured: EnsembleConfig['thresholds'];
-  teachers: Listing<typeof learning>;
+  readonly learner: Learner;
   deciding: Deciding;
   epoch: number;
   /** Sorted by `seq`. The oldest batch is decided first. */
@@ -196,6 +186,7 @@ const isComplete = (state: State, batch: Pending): boolean =>
 
 const decideReady = (state: State, fx: Fx): void => {
   while (state.pending[0] !== undefined && isComplete(state, state.pending[0])) {
+    if (state.pending[0].isRecorded && holdsBack(state.learner, fx)) break;
     const batch = state.pending.shift()!;
     fx.cancel(deadlineKey(batch.seq));
     const tellings = [...decide(state.deciding, batch), ...growthDue(state.deciding, batch)];
@@ -325,12 +316,14 @@ const onPublished = (
   settle(state, fx);
 };
 
-const onLearned = (state: State, result: Answered<typeof feedback, 'thresholds'>, fx: Fx): void => {
-  const thresholds = thresholdsIn(result);
-  if (thresholds === undefined) return;
-  for (const threat of THREATS) fx.gauge(`threshold_${threat}`, thresholds[threat]);
-  state.config = { ...state.config, thresholds };
-  state.deciding = { ...state.deciding, config: { ...state.deciding.config, thresholds } };
+const onLearning = (state: State, message: LearnedSelf, fx: Fx): void => {
+  const wasWaiting = state.learner.wait === 'begun';
+  const thresholds = learn(state.learner, message, fx);
+  if (thresholds !== undefined) {
+    state.config = { ...state.config, thresholds };
+    state.deciding = { ...state.deciding, config: { ...state.deciding.config, thresholds } };
+  }
+  if (wasWaiting) decideReady(state, fx);
 };
 
 export const ensembleCore = (
@@ -338,8 +331,7 @@ export const ensembleCore = (
 ): Core<EnsembleConfig, State, Self> => ({
   init: (config) => ({
     config,
-    configured: config.thresholds,
-    teachers: [],
+    learner: newLearner(config),
     deciding: freshDeciding(config, crypto),
     epoch: 0,
     pending: [],
@@ -370,12 +362,10 @@ export const ensembleCore = (
       case 'verdict':
         return onVerdict(state, message, fx);
       case 'teachers':
-        state.teachers = message.listing;
-        return askThresholds(state.teachers, state.configured, fx);
       case 'learn':
-        return askThresholds(state.teachers, state.configured, fx);
       case 'learned':
-        return onLearned(state, message.result, fx);
+      case 'waitOver':
+        return onLearning(state, message, fx);
       case 'deadline':
         return onDeadline(state, message, fx);
       case 'published':

@@ -1,7 +1,9 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { MIGRATIONS, STORE_FILE } from '#actors/feedback/store.ts';
+import { openStore } from '#native/store.ts';
 import { discrepancies, incidentsOf, runSource, warningsOf } from '#test/kit/node/capture-run.ts';
 import { FEW_THREADS } from '#test/kit/node/few-threads.ts';
 import { LOCAL_TOPOLOGY, NO_SPARE } from '#test/kit/node/local-node.ts';
@@ -50,8 +52,16 @@ test.skipIf(!hasData)(
   },
 );
 
+const raiseScanThreshold = (dataDir: string): void => {
+  mkdirSync(path.join(dataDir, 'feedback'));
+  const store = openStore(path.join(dataDir, 'feedback', STORE_FILE), { migrations: MIGRATIONS });
+  const change = `(at_ms, threat, before, after, cause) VALUES (?, 'port_scan', 0, 2, 'verdicts')`;
+  store.statement<[number]>(`INSERT INTO threshold_changes ${change}`).run(Date.now());
+  store.close();
+};
+
 test.skipIf(!hasData)(
-  'the first run of a short capture sends its alert before it ends (needs the data folder)',
+  'a short capture is judged by the learned thresholds, and its alert is sent before the run ends (needs the data folder)',
   async () => {
     const made = temporaryFolder();
     onTestFinished(made.remove);
@@ -61,8 +71,13 @@ test.skipIf(!hasData)(
     const line = { name: 'notify', actor: 'notify', start: 'background', config };
     writeFileSync(topology, `${readFileSync(LOCAL_TOPOLOGY)}    - ${JSON.stringify(line)}\n`);
     const file = capture('port_scan__ndpi__synscan.pcap.gz');
-    const run = await runSource(`pcap:${file}`, { topology, set: [NO_SPARE, ...FEW_THREADS] });
+    const run = await runSource(`pcap:${file}`, {
+      topology,
+      set: [NO_SPARE, ...FEW_THREADS, 'detection.ensemble.config.loneThreshold=0.7'],
+      prepare: raiseScanThreshold,
+    });
     expect(warningsOf(run)).toEqual([]);
+    expect(incidentsOf(run)).toMatchObject([{ thresholds: { confidence: 0.72 } }]);
     expect(received.map(({ body }) => JSON.parse(body))).toMatchObject([{ kind: 'incident' }]);
   },
 );

@@ -4,7 +4,6 @@ import { ensembleCore, type Self } from '#actors/ensemble/core.ts';
 import type { Telling } from '#actors/ensemble/evidence.ts';
 import { answered, type Detection, due, enqueue, newOutbox } from '#actors/ensemble/outbox.ts';
 import { ENGINES, type Engine } from '#actors/ensemble/protocol.ts';
-import { feedback } from '#actors/feedback/protocol.ts';
 import type { Self as SignerSelf } from '#actors/signer/messages.ts';
 import { crypto } from '#native/crypto.ts';
 import { hex, utf8 } from '#proto/bytes.ts';
@@ -364,14 +363,6 @@ test('an incident that has ended is not counted as open', () => {
   };
   expect(openAfter(quietAfter(2, 299_000))).toBe(1);
   expect(openAfter(quietAfter(3, 301_000))).toBe(0);
-});
-
-test('it asks for the thresholds as soon as somebody learns them, and every minute', () => {
-  const h = host();
-  const asked = (message: Self) => h.step(message).filter(({ effect }) => effect === 'ask');
-  expect(asked({ kind: 'teachers', listing: [] })).toEqual([]);
-  expect(asked({ kind: 'teachers', listing: [feedback] })).toHaveLength(1);
-  expect(asked({ kind: 'learn' })).toHaveLength(1);
 });
 
 test.each([

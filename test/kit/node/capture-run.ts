@@ -52,6 +52,8 @@ export type SourceRunOptions = {
   readonly topology?: string;
   /** Further `--set` lines. */
   readonly set?: readonly string[];
+  /** Called with the new data folder before the launch. */
+  readonly prepare?: (dataDir: string) => void;
   /** Called with the process right after it is launched. */
   readonly watch?: (running: Running) => void;
 };
@@ -59,13 +61,14 @@ export type SourceRunOptions = {
 /** `source` as `--source` takes it, e.g. `pcap:/captures/scan.pcap`. Throws when there is no report. */
 export const runSource = async (
   source: string,
-  { forS = 60, topology = LOCAL_TOPOLOGY, set: more = [], watch }: SourceRunOptions = {},
+  { forS = 60, topology = LOCAL_TOPOLOGY, set: more = [], prepare, watch }: SourceRunOptions = {},
 ): Promise<SourceRun> => {
   const made = temporaryFolder('cybermesh-run-');
   try {
     const { set } = await ownPorts();
     const dataDir = path.join(made.path, 'data');
     await giveDatabase(dataDir);
+    prepare?.(dataDir);
     const sets = [...set, `node.dataDir=${dataDir}`, ...more].flatMap((one) => ['--set', one]);
     const startedMs = performance.now();
     const running = launchCybermesh([
