@@ -20,6 +20,10 @@ export const encodingOf = (head: Uint8Array): TextEncoding => {
 export const textOf = (bytes: Uint8Array): string =>
   new TextDecoder(encodingOf(bytes)).decode(bytes).replace(/\r\n?/g, '\n');
 
+/** Drops the mark that Windows puts before UTF-8, for parsers that take bytes and refuse invalid ones. */
+export const withoutByteOrderMark = (bytes: Uint8Array): Uint8Array =>
+  bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? bytes.subarray(3) : bytes;
+
 const LINE_MAX = 256;
 
 /**

@@ -2,6 +2,7 @@
 import type { Server } from 'node:http';
 import { Server as TlsServer } from 'node:https';
 import fastify, { type FastifyInstance, type FastifyRequest } from 'fastify';
+import { withoutByteOrderMark } from '#proto/text.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { builtPage } from '#runtime/bundle/page.ts';
 import { apiSocket, hostAndPort } from '#runtime/control/api-socket.ts';
@@ -135,7 +136,7 @@ const newApp = (config: ApiConfig, port: IoPort<Self>): FastifyInstance => {
   app.addContentTypeParser(
     '*',
     { parseAs: 'buffer' },
-    async (_request: FastifyRequest, body: Buffer) => body,
+    async (_request: FastifyRequest, body: Buffer) => withoutByteOrderMark(body),
   );
   return app;
 };

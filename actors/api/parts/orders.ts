@@ -4,6 +4,7 @@
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { utf8 } from '#proto/bytes.ts';
+import { lookupTable } from '#proto/lookup-table.ts';
 import { type PolicyRule, parsePolicyRule, RATE_LIMIT_PACKETS } from '#proto/policy.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
@@ -56,6 +57,16 @@ const problemOf = ({ error, code }: Refused, otherwise: ProblemCode): ProblemErr
   if (code === undefined) return new ProblemError(otherwise, error);
   const kind = code === 'no-such-policy' ? 'not-found' : 'conflict';
   return new ProblemError(kind, error, { reason: code });
+};
+
+const FIELDS = lookupTable<string>({ block: 'targets', cidr: 'targets', ports: 'ports' });
+
+/** The command's error begins with its option, while the client knows only the field of the request. */
+const badField = (error: string): ProblemError => {
+  const [, name = '', rest] = /^--(\w+):? (.*)$/s.exec(error) ?? [];
+  const parameter = FIELDS[name];
+  if (parameter === undefined) return new ProblemError('bad-parameter', error);
+  return new ProblemError('bad-parameter', `${parameter}: ${rest}`, { parameter });
 };
 
 type Decision = OrderOutcome['decisions'][number];
@@ -137,7 +148,7 @@ const ordering =
     const topology = await topologyOf(port, control);
     const bus = nodeBus(ask, awaitRetry, waitMs + LAST_READ_MS);
     const { code, said, notes } = await carryOut(words, topology, bus);
-    if (code === WRONG_WORDS) throw new ProblemError('bad-parameter', notes.join('; '));
+    if (code === WRONG_WORDS) throw badField(notes.join('; '));
     if (isRefused(said)) throw problemOf(said, otherwise);
     return { code, said, notes };
   };

@@ -24,7 +24,7 @@ const brakeOrder = z
 
 export const TARGETS_MAX = 100;
 const targets = z
-  .array(z.string().min(1).max(64), 'expected a list of addresses and networks')
+  .array(z.string().min(1).max(64), `expected a list of 1 to ${TARGETS_MAX} addresses and networks`)
   .min(1)
   .max(TARGETS_MAX)
   .describe('Addresses and networks');
@@ -41,12 +41,16 @@ const blockOrder = z
     reason: why,
     action: z.enum(['drop', 'reject', 'rate_limit']).default('drop'),
     ports: z
-      .string()
+      .string('expected text of up to 1024 characters, such as "22,8000-8080"')
       .max(1024)
       .optional()
       .describe('Restricts the order to these ports, such as 22,8000-8080'),
     protocols: z
-      .array(z.string().min(1).max(16))
+      .array(
+        z.string().min(1).max(16),
+        'expected a list of 1 to 16 names, such as ["tcp"]; leave it out for all',
+      )
+      .min(1)
       .max(16)
       .optional()
       .describe('Restricts the order to these protocols'),

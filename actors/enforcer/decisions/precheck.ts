@@ -113,7 +113,7 @@ export const omissionBy = ({ target }: PolicyRule): string | undefined => {
     return numbers.ok && numbers.value.some((one) => !WITH_PORTS.has(one));
   });
   if (ports.length === 0 || portless.length === 0) return undefined;
-  return `this order leaves out ${portless.join(', ')}, where there are no ports; add a second order without --ports`;
+  return `this order leaves out ${portless.join(', ')}, where there are no ports; add a second order without ports`;
 };
 
 /** The committee derives drops of one whole address, and rate limits of one address that may name ports and a protocol. */
@@ -132,5 +132,5 @@ export const suppressionBy = (rule: PolicyRule): string | undefined => {
   if (rule.guardrails.dry_run === true) return `${effect}, although the order only observes`;
   if (direction !== 'ingress' && direction !== 'egress') return undefined;
   const other = direction === 'egress' ? 'from' : 'to';
-  return `${effect}, not even for traffic ${other} it; leave out --direction to cover both`;
+  return `${effect}, not even for traffic ${other} it; an order without a direction covers both`;
 };

@@ -51,6 +51,16 @@ test('a write is told with who, what and why before its client has the answer; r
   expect(JSON.stringify(host.calls)).not.toContain(TOKEN);
 });
 
+test('a body that was saved with a byte-order mark is carried out, and told with its reason', async () => {
+  host = await openHttp({
+    settings: { operatorTokenFile },
+    respond: () => ({ kind: 'view', view: { engaged: true } as never }),
+  });
+  const sent = write(`Bearer ${TOKEN}`);
+  await host.get('/control/kill-switch', { ...sent, body: `\ufeff${sent.body}\r\n` });
+  expect(host.calls).toMatchObject([{ status: 200, reason: 'wrong blocks' }]);
+});
+
 test('a change that is repeated with its Idempotency-Key is not told as made twice', async () => {
   host = await openHttp({
     settings: { operatorTokenFile },

@@ -227,6 +227,20 @@ test("the response to an order has the command's warnings", async () => {
   ]);
 });
 
+test.for<[string, unknown, string]>([
+  ['targets', ['example.com'], 'example.com is not an IP address'],
+  ['targets', ['198.51.100.7/24'], 'did you mean 198.51.100.0/24?'],
+  ['targets', Array(101).fill(ips[0]), '1 to 100 addresses'],
+  ['ports', [80], '22,8000-8080'],
+  ['ports', '90-80', '22,8000-8080'],
+  ['protocols', [], 'leave it out for all'],
+])('a refused order names the field %s and what it takes', async ([field, value, remedy]) => {
+  const { body } = await (await desk()).block({ [field]: value });
+  expect(body).toMatchObject({ status: 400, parameter: field });
+  expect(body.detail).toMatch(new RegExp(`^${field}: `));
+  expect(body.detail).toContain(remedy);
+});
+
 test('the search for warnings after an order fails when the time is up, instead of waiting', async () => {
   const bus = nodeBus(
     async (request) => (request.kind === 'bus' ? busAnswer(request.call, undefined) : SILENT),
