@@ -63,6 +63,7 @@ test('with -o json the report is the only thing on standard output', async () =>
     'actors',
     'deadLetters',
     'stateRoots',
+    'incidents',
   ]);
   expect(Object.keys(report.stateRoots)).toEqual(['v1', 'v2', 'v3', 'v4']);
 });
