@@ -1,6 +1,5 @@
 /** The spawner starts programs from a small helper process. */
 import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -186,20 +185,24 @@ process.exit();`,
 
   test('a request is not carried out if the large process has ended before the small one has started', async () => {
     const file = path.join(folder.path, 'touched');
-    // On a busy machine the small process could start first, so it waits until it has lost its parent.
+    const pidLink = path.join(folder.path, 'small');
+    // On a busy machine the small process could start first, so it waits until its parent is gone. A new parent id is too early a
+    // sign: Linux sets it while other threads of the old parent may still be exiting, and they keep the channel open.
     const orphaned = path.join(folder.path, 'orphaned.mjs');
     writeFileSync(
       orphaned,
-      'while (process.ppid === Number(process.env.PARENT)) await new Promise((again) => setTimeout(again, 5));',
+      `import { existsSync, symlinkSync } from 'node:fs';
+symlinkSync(String(process.pid), '${pidLink}');
+while (existsSync('/proc/' + process.env.PARENT)) await new Promise((again) => setTimeout(again, 5));`,
     );
-    const child = script(
+    script(
       'early',
       `Object.assign(process.env, { PARENT: process.pid, NODE_OPTIONS: '--import=${orphaned}' });
 void run('touch', '${file}');
 process.exit();`,
     );
-    // The small process shares the error output, so that ends only with both.
-    await once(child.stderr, 'end');
+    await until(() => readdirSync(folder.path).includes('small'));
+    await until(() => !isAlive(Number(readlinkSync(pidLink))));
     expect(existsSync(file)).toBe(false);
   });
 
