@@ -25,7 +25,7 @@ const SHOWN = 5;
 
 const problem = z.object({ detail: z.string() });
 const page = z.object({ next: z.string().nullable() });
-const listed = z.array(z.object({ id: z.string() }));
+const listed = z.array(z.object({ id: z.string(), anomaly: z.string().optional() }));
 
 /** Fetches one resource; undefined if it does not exist. An error says why the node cannot provide it. */
 const one = async <T>(
@@ -45,20 +45,25 @@ const anomalyOf = (get: Get, id: string) =>
 const policyOf = (get: Get, id: string) =>
   one(get, `/policies/${encodeURIComponent(id)}`, policySchema);
 
-/** The ids with this prefix among the newest entries of each list. */
-const beginningWith = async (get: Get, start: string): Promise<ReadonlySet<string>> => {
+type Search = { readonly ids: readonly string[]; readonly listsAnomalies: boolean };
+
+/** The ids with this prefix among the newest entries of each list. A validator lists no anomalies, but its policies name theirs. */
+const beginningWith = async (get: Get, start: string): Promise<Search> => {
   const found = new Set<string>();
+  let listsAnomalies = false;
   for (const { name, limit, pages } of LISTS) {
     let next: string | null = `/${name}?limit=${limit}`;
     for (let k = 0; next !== null && k < pages; k++) {
       const { status, body } = await get(next);
       const ids = listed.safeParse((body as { readonly [list: string]: unknown } | null)?.[name]);
       if (status !== 200 || !ids.success) break; // The node may still have the other list.
-      for (const { id } of ids.data) if (id.startsWith(start)) found.add(id);
+      listsAnomalies ||= name === 'anomalies';
+      const named = ids.data.flatMap(({ id, anomaly }) => (anomaly ? [id, anomaly] : [id]));
+      for (const id of named) if (id.startsWith(start)) found.add(id);
       next = page.safeParse(body).data?.next?.replace('/api/v1', '') ?? null;
     }
   }
-  return found;
+  return { ids: [...found], listsAnomalies };
 };
 
 type Found = {
@@ -161,12 +166,15 @@ export const gather = async (
   let id = word;
   let found = await exactly(get, id);
   if (!isFound(found)) {
-    const ids = [...(await beginningWith(get, word))];
+    const { ids, listsAnomalies } = await beginningWith(get, word);
     const [only, ...others] = ids;
     if (only === undefined) {
       const why = found.missing.length === 0 ? '' : ` (${found.missing.join('; ')})`;
+      const remedy = listsAnomalies
+        ? 'see decisions list, or /api/v1/anomalies'
+        : "this node lists no anomalies, so give the whole id from the detector's log, or ask the detector";
       return err(
-        `no anomaly or policy has the id ${word}, and no recent id begins with it${why}; see decisions list, or /api/v1/anomalies`,
+        `no anomaly or policy has the id ${word}, and no recent id begins with it${why}; ${remedy}`,
       );
     }
     if (others.length > 0) {
