@@ -8,8 +8,10 @@ import { isStorm } from './storms.ts';
 
 export type Action = { readonly purpose: string; readonly command: string };
 
-/** What the node was started with. */
-export type Site = { readonly file: string; readonly sets: readonly string[] };
+/** What the node was started with, or only its data folder. */
+export type Site =
+  | { readonly file: string; readonly sets: readonly string[] }
+  | { readonly dataDir: string };
 
 /** With more addresses than this, the command would be too long to be useful. */
 const TARGETS_MAX = 8;
@@ -17,6 +19,9 @@ const TARGETS_MAX = 8;
 /** Inserts `--` if an argument begins with a dash, so that it is not parsed as an option. */
 const wordsOf = (words: readonly string[]): string =>
   [...(words.some((word) => word.startsWith('-')) ? ['--'] : []), ...words.map(quoted)].join(' ');
+
+const wordsOfSite = (site: Site): string =>
+  'file' in site ? siteWords(site.file, site.sets) : `--data ${quoted(site.dataDir)}`;
 
 /** Suggests `judge` until an operator has given a verdict. */
 const judging = ({ anomaly }: Known, file: string): readonly Action[] => {
@@ -28,19 +33,19 @@ const judging = ({ anomaly }: Known, file: string): readonly Action[] => {
 /** Suggests `replay` if the evidence is available. */
 const replaying = ({ anomaly }: Known, site: Site | undefined): readonly Action[] => {
   if (anomaly === undefined || (anomaly.chain?.evidence ?? null) === null) return [];
-  const place = site === undefined ? '' : `${siteWords(site.file, site.sets)} `;
+  const place = site === undefined ? '' : `${wordsOfSite(site)} `;
   const command = `node runtime replay ${place}${wordsOf([anomaly.id])}`;
   return [{ purpose: 'replay the decision from its evidence', command }];
 };
 
-/** `site` is undefined if no topology was given. */
+/** `site` is undefined if the user has not said where the node is. */
 export const actionsOf = (
   known: Known,
   payload: AnomalyPayload | undefined,
   site: Site | undefined,
 ): readonly Action[] => {
   const { policy, enforcement, anomaly } = known;
-  const file = site === undefined ? NO_TOPOLOGY : siteWords(site.file, site.sets);
+  const file = site !== undefined && 'file' in site ? wordsOfSite(site) : NO_TOPOLOGY;
   const decisions = (verb: string, words: readonly string[], options = ''): string =>
     `node runtime decisions ${verb} ${file}${options} ${wordsOf(words)}`;
   const actions: Action[] = [];

@@ -114,7 +114,7 @@ const inOrder = ([first = '', second]: readonly string[]): readonly [string, str
 
 export type FoundIncident = {
   readonly known: Known;
-  /** The node's topology file and overrides, if they were given. */
+  /** The node's topology file and overrides or its folder, if they were given. */
   readonly site: Site | undefined;
   readonly topology: Loaded;
 };
@@ -141,6 +141,7 @@ export const lookUpIncident = async (
   if (!api.ok) return err(failure(io, api.error));
   const known = await ask(api.value, id);
   if (!known.ok) return err(failure(io, plain(known.error)));
-  const site = file === undefined ? undefined : { file, sets: place.value.sets };
-  return ok({ known: known.value, site, topology: place.value.topology });
+  const { dataDir, sets, topology } = place.value;
+  const folder = (options.data ?? options.node) === undefined ? undefined : { dataDir };
+  return ok({ known: known.value, site: file === undefined ? folder : { file, sets }, topology });
 };

@@ -127,6 +127,12 @@ test('beside --data, the suggested commands name that folder and replay reads th
   expect(await typed([anomaly.id, 'none.yaml', ...data])).toMatchObject({ code: 0 });
 });
 
+test('with --data alone, the suggested replay works as it is printed', async () => {
+  listening((api.address() as AddressInfo).port);
+  const [, words] = /node runtime replay (.*)/.exec((await typed([anomaly.id, ...data])).out)!;
+  expect(await typed(words!.split(' '), false, replay)).toMatchObject({ code: 0 });
+});
+
 test('--node selects one of several nodes beside --data, with or without a topology', async () => {
   listening((api.address() as AddressInfo).port);
   const [topology, sites] = [`${ROOT}/config/sites.yaml`, `${folder.path}/sites`];
