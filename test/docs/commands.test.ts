@@ -47,9 +47,9 @@ afterAll(() => {
 });
 
 const KEY = '0'.repeat(63);
-/** Replaces each `<key>` placeholder with a different key. */
+/** Replaces each `<key>` placeholder with a different key, and a hash that the shell reads from a file with a made-up one. */
 const filled = (words: readonly string[]): string[] =>
-  words.map((word, k) => word.replace('<key>', `${KEY}${k.toString(16)}`));
+  words.map((word, k) => word.replace(/<key>|\$\(cat \S+\.sha256\)/, `${KEY}${k.toString(16)}`));
 
 /** Runs an actor's command, and returns any usage or topology error. The topology is validated but withheld, so nothing is changed. */
 const runActing = async (command: Command, args: string[]): Promise<string> => {

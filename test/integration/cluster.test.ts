@@ -2,7 +2,7 @@
  * Runs a capture through six processes over Kafka and PostgreSQL, and compares the result with that of an
  * undisturbed single-process node. FAULT_SEED=n changes the timing of the faults.
  */
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { readPrivateKey } from '#native/crypto.ts';
@@ -25,7 +25,7 @@ import {
 import { faultPlan, inflict } from '#test/kit/node/cluster-faults.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import { payloadsOf } from '#test/kit/node/fates.ts';
-import { cybermesh, temporaryFolder } from '#test/kit/node/processes.ts';
+import { cybermesh, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { VALIDATORS } from '#test/kit/node/validators.ts';
 import { hasPostgres, postgresServer } from '#test/kit/servers/postgres.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
@@ -149,6 +149,27 @@ const agreeDuring = async (run: ClusterRun, work: Promise<unknown>): Promise<str
   return contents;
 };
 
+/** Checks and signs an order with the files that docs/cluster.md names, without publishing it. */
+const tryOrder = ({ data, kafka }: ClusterRun) => {
+  const genesis = path.join(data, 'genesis.json');
+  const sha256 = readFileSync(`${genesis}.sha256`, 'utf8').trim();
+  const sets = [
+    `node.dataDir=${data}/enforcer`,
+    `genesis.file=${genesis}`,
+    `genesis.sha256=${sha256}`,
+    `bus.brokers=["127.0.0.1:${kafka.ports.plain}"]`,
+  ];
+  return commandLine(
+    ...[
+      'decisions',
+      'add',
+      `${ROOT}/config/enforcer.yaml`,
+      ...sets.flatMap((one) => ['--set', one]),
+    ],
+    ...['--key', `${data}/operator/keys/operator.pem`, '--block', '198.51.100.7', '--dry-run'],
+  );
+};
+
 test.skipIf(!canRun)(
   `six processes over Kafka and PostgreSQL commit the same anomalies as one process does, none twice, all acknowledged: the broker, the database and each process killed once at the moments of seed ${SEED}, and validators restarted in turn (needs java, mvn, openssl and postgres)`,
   { timeout: RUN_MS },
@@ -166,6 +187,7 @@ test.skipIf(!canRun)(
     expect(code).toBe(0);
     expect(meanwhile.length).toBeGreaterThan(1);
     await run.settled();
+    expect(await tryOrder(run)).toMatchObject({ code: 0 });
 
     const pids = await Promise.all([...VALIDATORS, 'enforcer'].map(run.pidOf));
     expect(await run.stop()).toBe(0);
