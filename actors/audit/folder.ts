@@ -3,7 +3,7 @@ import { existsSync, globSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { err, ok, type Result } from '#proto/result.ts';
 import { type CliIo, EXIT, failure } from '#runtime/cli/command.ts';
-import { actorsOf, folderAt } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt, lacks } from '#runtime/topology/view.ts';
 
 const DATA_DIR = './data';
 /** What `--data` stands for. By itself it needs no topology. */
@@ -47,7 +47,7 @@ const ofTopology = async (
   const topology = await io.topology(file, sets);
   if (topology === undefined) return err(EXIT.configuration);
   const [keeper] = actorsOf(topology, 'audit');
-  if (keeper === undefined) return err(failure(io, `${file} has no actor audit, and so no log`));
+  if (keeper === undefined) return err(failure(io, lacks(topology, 'actor audit, and so no log')));
   const folder = topology.node.dataDir;
   const log = folderAt(folder, keeper.path);
   const genesis = existsSync(topology.genesis.file) ? topology.genesis.file : genesisIn(folder);

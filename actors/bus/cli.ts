@@ -14,7 +14,7 @@ import {
 } from '#runtime/cli/command.ts';
 import { takeLockOfStopped } from '#runtime/cli/lock.ts';
 import { closest, didYouMean } from '#runtime/topology/nearest.ts';
-import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt, lacks, type TopologyView } from '#runtime/topology/view.ts';
 import { asWarnings, commandBus } from './command-access.ts';
 import { type BusConfig, config } from './config.ts';
 import {
@@ -234,7 +234,7 @@ const withBus = async (
   work: (bus: Bus, settings: BusConfig) => Promise<number>,
 ): Promise<number> => {
   const [actor] = actorsOf(topology, 'bus');
-  if (actor === undefined) return failure(io, `${topology.file} has no bus`);
+  if (actor === undefined) return failure(io, lacks(topology, 'bus'));
   const settings = config.parse(actor.config);
   const embedded = settings.driver === 'embedded';
   const file = join(folderAt(topology.node.dataDir, actor.path), EMBEDDED_FILE);

@@ -2,7 +2,7 @@
 import { err, ok, type Result } from '#proto/result.ts';
 import { type Bus, QUOTA_WAIT_MS } from '#runtime/bus/driver.ts';
 import type { Say } from '#runtime/bus/kafka/settings.ts';
-import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, lacks, type TopologyView } from '#runtime/topology/view.ts';
 import { config } from './config.ts';
 import { openDriver, renamed } from './drivers.ts';
 import { busSocket, connectBus } from './local-access.ts';
@@ -31,7 +31,7 @@ export const commandBus = async (
   say: (text: string) => void,
 ): Promise<Result<Bus, string>> => {
   const [actor] = actorsOf(topology, 'bus');
-  if (actor === undefined) return err(`${topology.file} has no bus`);
+  if (actor === undefined) return err(lacks(topology, 'bus'));
   const settings = config.parse(actor.config);
   const names = (topic: string): string => renamed(settings, topic);
   const { dataDir } = topology.node;

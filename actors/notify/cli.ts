@@ -9,7 +9,7 @@ import {
   failure,
   refuse,
 } from '#runtime/cli/command.ts';
-import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, lacks, type TopologyView } from '#runtime/topology/view.ts';
 import type { Attempt } from './channels/channel.ts';
 import { openChannels } from './channels/opening.ts';
 import { config } from './config.ts';
@@ -44,12 +44,15 @@ const tryAll = async (io: CliIo, topology: TopologyView): Promise<readonly Resul
 };
 
 const run = async (io: CliIo, topology: TopologyView): Promise<number> => {
-  const { file } = topology;
   if (actorsOf(topology, 'notify').length === 0) {
-    return failure(io, `${file} has no notify actor: docs/notifications.md shows the line to add`);
+    return failure(
+      io,
+      `${lacks(topology, 'notify actor')}: docs/notifications.md shows the line to add`,
+    );
   }
   const results = await tryAll(io, topology);
-  if (results.length === 0) return failure(io, `notify has no channel in ${file}: set one`);
+  if (results.length === 0)
+    return failure(io, `notify has no channel in ${topology.file}: set one`);
   const isGood = results.every(({ outcome }) => outcome === 'delivered');
   if (io.json) io.out(JSON.stringify({ ok: isGood, channels: results }));
   return isGood ? EXIT.ok : EXIT.failure;

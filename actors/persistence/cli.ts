@@ -19,7 +19,7 @@ import {
 import { prepareActors } from '#runtime/cli/launch.ts';
 import { takeLockOfStopped } from '#runtime/cli/lock.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
-import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt, lacks, type TopologyView } from '#runtime/topology/view.ts';
 import { config } from './config.ts';
 import { EMBEDDED_FOLDER } from './database.ts';
 import { holderOf } from './holder.ts';
@@ -41,7 +41,7 @@ type ProjectionFiles = {
 /** Locates the projection and its chain. The error says what is missing from the topology or the disk. */
 const placeOf = (topology: TopologyView): Result<ProjectionFiles, string> => {
   const [projector] = actorsOf(topology, 'persistence');
-  if (projector === undefined) return err(`${topology.file} has no persistence actor`);
+  if (projector === undefined) return err(lacks(topology, 'persistence actor'));
   const settings = config.parse(projector.config);
   const source = actorsOf(topology, 'executor').find((one) => one.branch.at(-1) === settings.from);
   if (source === undefined) {

@@ -6,7 +6,7 @@ import { err, type Result } from '#proto/result.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
 import { formatProblem, type Problem } from '#runtime/topology/problem.ts';
-import type { TopologyView } from '#runtime/topology/view.ts';
+import { lacks, type TopologyView } from '#runtime/topology/view.ts';
 import { type CliIo, EXIT } from './command.ts';
 import { domainModules } from './domain-modules.ts';
 import { escaped } from './escaped.ts';
@@ -86,7 +86,7 @@ const busOf = async (
     if (!module.ok) return module;
     if (module.value.bus !== undefined) return module.value.bus(view, say);
   }
-  return err(`${view.file} has no bus`);
+  return err(lacks(view, 'bus'));
 };
 
 /** Creates the `CliIo` that commands use. */

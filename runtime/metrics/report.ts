@@ -124,7 +124,7 @@ const incidentLines = ({ listed, omitted }: Incidents): string[] => {
     total > shown.length ? `Incidents (the ${shown.length} most severe of ${total})` : 'Incidents',
     ...columns([['id', 'first seen (UTC)', 'threat', 'source', 'target', 'severity'], ...rows], 5),
     '',
-    'For `explain <id>` and the dashboard, start the node again with --source none.',
+    '`explain <id>` says why. It needs a running node with the API: start one with --source none.',
   ];
 };
 

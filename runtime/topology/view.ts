@@ -73,6 +73,12 @@ export const actorsOf = (topology: TopologyView, actor: string): readonly ActorV
 export const localActorsOf = (topology: TopologyView, actor: string): readonly ActorView[] =>
   actorsOf(topology, actor).filter(({ at }) => at === undefined || at === topology.node.name);
 
+/** Says that a command lacks an actor. Of several nodes another one may run it, so the file is not blamed then. */
+export const lacks = ({ file, node, actors }: TopologyView, what: string): string =>
+  actors.some(({ at }) => at !== undefined)
+    ? `this command reaches only the node ${node.name}, which has no ${what}`
+    : `${file} has no ${what}`;
+
 /** The folder of the actor or group at this path of the tree. */
 export const folderAt = (dataDir: string, path: string): string =>
   join(dataDir, ...path.split('.'));

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { config as signerConfig } from '#actors/signer/config.ts';
 import { AUDIT_TOPIC, TIMESTAMP_TOLERANCE_S } from '#proto/wire/topics.ts';
+import { commandLine } from '#test/kit/node/command-line.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 
 const { bus, supervise, templates } = parse(
@@ -29,3 +30,17 @@ test('what a site has queued during an outage is still accepted if its clock is 
   const { resignAfterMs } = signerConfig.parse(signer.config);
   expect(4 * 60_000 + resignAfterMs).toBeLessThan(TIMESTAMP_TOLERANCE_S * 1000);
 });
+
+test.for([
+  [['dlq', 'list'], [], 'bus'],
+  [['rebuild-sql'], [], 'persistence actor'],
+  [['judge'], ['4be1c6f0', 'wrong'], 'actor feedback'],
+] as const)(
+  '%s at a site says that this node lacks the actor, not the file',
+  async ([command, words, actor]) => {
+    const file = path.join(ROOT, 'config/sites.yaml');
+    const { code, err } = await commandLine(...command, file, ...words, '--node', 'south');
+    expect(err).toContain(`only the node south, which has no ${actor}`);
+    expect(code).toBe(1);
+  },
+);

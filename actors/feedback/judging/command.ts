@@ -10,7 +10,7 @@ import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, failure, refuse } from '#runtime/cli/command.ts';
 import { siteWords } from '#runtime/cli/shell-words.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
-import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt, lacks, type TopologyView } from '#runtime/topology/view.ts';
 import type { Anomaly } from '../lifecycle.ts';
 import { type Judgement, REASON_BYTES_MAX, WORDS } from '../protocol.ts';
 import { MIGRATIONS, STORE_FILE } from '../store.ts';
@@ -96,6 +96,9 @@ export const run = async (
   }
   const topology = await io.topology(file, set);
   if (topology === undefined) return EXIT.configuration;
+  if (actorsOf(topology, 'feedback').length === 0) {
+    return failure(io, lacks(topology, 'actor feedback to keep a verdict'));
+  }
   const opened: Store[] = [];
   try {
     const found = search(topology, start, opened);
