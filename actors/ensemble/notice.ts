@@ -8,7 +8,7 @@ export const noticeOf = ({ id, firstId, report: { payload } }: Answer): SystemEv
   const { type: threat, src_ip: source, dst_ip: target, severity, confidence } = payload;
   const about = { threat, source, target, severity, confidence };
   const fields: IncidentFields = { id, firstId, ...about, firstSeenMs: payload.first_seen_ms };
-  const update = id === firstId ? '' : `, an update of ${shortId(firstId)}`;
-  const text = `${shortId(id)} ${headingOf(threat, source, target)}${update}`;
+  const update = id === firstId ? '' : ` updates ${shortId(firstId)}:`;
+  const text = `${shortId(id)}${update} ${headingOf(threat, source, target)}`;
   return { kind: 'notice', topic: INCIDENT_TOPIC, text, fields };
 };

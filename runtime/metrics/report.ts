@@ -124,7 +124,8 @@ const incidentLines = ({ listed, omitted }: Incidents): string[] => {
     total > shown.length ? `Incidents (the ${shown.length} most severe of ${total})` : 'Incidents',
     ...columns([['id', 'first seen (UTC)', 'threat', 'source', 'target', 'severity'], ...rows], 5),
     '',
-    '`explain <id>` says why. It needs a running node with the API: start one with --source none.',
+    '`explain <id>` says why an incident was reported. It needs a running node with',
+    'the API; one that is started with --source none reads no traffic.',
   ];
 };
 

@@ -36,7 +36,7 @@ test('an update names the first report', () => {
   answer(h, 1, FIRST);
   expect(answer(h, 2, SECOND)).toMatchObject([
     {
-      text: expect.stringMatching(/^0c5d2a4e .*, an update of 4be1c6f0$/),
+      text: expect.stringMatching(/^0c5d2a4e updates 4be1c6f0: port scan/),
       fields: { firstId: FIRST },
     },
   ]);
