@@ -17,13 +17,20 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { roleBook, rolesBy } from '#proto/roles.ts';
 import { verifyControl } from '#proto/wire/control.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
-import { type CliIo, type CliModule, type Command, EXIT, failure } from '#runtime/cli/command.ts';
+import {
+  type CliIo,
+  type CliModule,
+  type Command,
+  EXIT,
+  failure,
+  usageOf,
+} from '#runtime/cli/command.ts';
 import { command as cluster } from './cluster/command.ts';
 import { prepareGenesis, readGenesisFile } from './genesis-create.ts';
 import { summaries } from './summaries.ts';
 
 const usageFault = (io: CliIo, command: Command, reason: string): number => {
-  io.err(`error: ${reason}\nUsage: node runtime ${command.usage}`);
+  io.err(`error: ${reason}\n${usageOf(command)}`);
   return EXIT.usage;
 };
 const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -1,8 +1,10 @@
 /** The interface of commands, both the runtime's own and those that actors provide (`actors/<actor>/cli.ts`). */
+
 import type { Result } from '#proto/result.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import type { Intervention } from '#runtime/intervention.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
+import { runnable } from './invocation.ts';
 
 /** Exit codes of every command. */
 export const EXIT = { ok: 0, failure: 1, usage: 2, configuration: 78 } as const;
@@ -84,9 +86,12 @@ export type CliModule = {
 /** The exports of `actors/<actor>/summaries.ts`: each command's `summary`, available without loading the command. */
 export type SummariesModule = { readonly summaries: { readonly [name: string]: string } };
 
+export const usageOf = ({ usage }: Command): string =>
+  `Usage: ${runnable(`node runtime ${usage}`)}`;
+
 /** Prints an argument error followed by the command's usage. */
 export const refuse = (io: CliIo, command: Command, fault: string): number => {
-  io.err(`${fault}\nUsage: node runtime ${command.usage}`);
+  io.err(`${fault}\n${usageOf(command)}`);
   return EXIT.usage;
 };
 

@@ -1,12 +1,14 @@
 /** Finds a command by its name and runs it. */
+
 import { denialOf } from '#native/access.ts';
 import { isDiskRefusal } from '#native/disk.ts';
 import { pause } from '#native/pause.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
 import { closest } from '#runtime/topology/nearest.ts';
 import { takeOutput } from './arguments.ts';
-import { type Command, EXIT, failure } from './command.ts';
+import { type Command, EXIT, failure, usageOf } from './command.ts';
 import { domainModules, eachSummaries } from './domain-modules.ts';
+import { invocation } from './invocation.ts';
 import { runRecorded } from './recording.ts';
 import { SUMMARIES } from './summaries.ts';
 import { delivered, despiteOutput, type Streams, terminal } from './terminal.ts';
@@ -54,15 +56,16 @@ const everyCommand = async (actorsRoot: URL): Promise<Listing> => {
 const overview = ({ summaries, faults }: Listing): string => {
   const width = Math.max(...[...summaries.keys()].map((name) => name.length));
   const lines = [...summaries].map(([name, summary]) => `  ${name.padEnd(width)}  ${summary}`);
+  const program = invocation();
   return `CyberMesh: network telemetry in, firewall policies that a committee agreed on out.
 
-Usage: node runtime <command> [arguments] [-o json]
+Usage: ${program} <command> [arguments] [-o json]
 
 Commands:
 ${lines.join('\n')}
 
-Try:  node runtime start config/local.yaml
-Help: node runtime <command> --help
+Try:  ${program} start
+Help: ${program} <command> --help
 Exit: 0 ok, 1 failure, 2 wrong usage, 78 bad configuration
 ${faults.map((fault) => `\n${fault}`).join('')}`;
 };
@@ -114,13 +117,13 @@ const dispatch = async (
   if (command === undefined) {
     const { summaries, faults } = await everyCommand(actorsRoot);
     const near = closest(name, [...summaries.keys()]);
-    const hint = near === undefined ? 'see: node runtime help' : `did you mean ${near}?`;
+    const hint = near === undefined ? `see: ${invocation()} help` : `did you mean ${near}?`;
     for (const fault of faults) io.err(fault);
     io.err(`unknown command ${name}; ${hint}`);
     return EXIT.usage;
   }
   if (args.includes('--help') || args.includes('-h')) {
-    io.out(`${command.summary}\n\nUsage: node runtime ${command.usage}`);
+    io.out(`${command.summary}\n\n${usageOf(command)}`);
     return EXIT.ok;
   }
   try {

@@ -4,9 +4,9 @@
  */
 
 import { existsSync } from 'node:fs';
-import { join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type { LogFields } from '../actor.ts';
+import { invocation, LAUNCHER } from '../cli/invocation.ts';
 import { quoted } from '../cli/shell-words.ts';
 import { cut } from '../control/bounded.ts';
 import type { Crash } from '../events.ts';
@@ -45,12 +45,10 @@ export type Witness = {
   readonly settled: () => Promise<void>;
 };
 
-const LAUNCHER = fileURLToPath(new URL('../', import.meta.url));
-
 /** Returns the command that replays a report from the current folder. The standalone runtime has no CLI and gets only the path. */
-export const replayOf = (file: string, launcher = LAUNCHER, folder = process.cwd()): string => {
+export const replayOf = (file: string, launcher = LAUNCHER, folder = '.'): string => {
   if (!existsSync(join(launcher, 'index.js'))) return file;
-  return `node ${quoted(relative(folder, launcher) || '.')} replay ${quoted(file)}`;
+  return `${invocation(launcher, folder)} replay ${quoted(file)}`;
 };
 
 /** JSON has no bigint, which is the value of every `i64` field. */

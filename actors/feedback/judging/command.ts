@@ -1,4 +1,5 @@
 /** Runs `judge`, which writes into the store of feedback whether or not the node is running. */
+
 import { join } from 'node:path';
 import { denialOf, isThere } from '#native/access.ts';
 import { openStore, type Store } from '#native/store.ts';
@@ -8,6 +9,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { firstOf } from '#proto/text.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, failure, refuse } from '#runtime/cli/command.ts';
+import { runnable } from '#runtime/cli/invocation.ts';
 import { siteWords } from '#runtime/cli/shell-words.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
 import { actorsOf, folderAt, lacks, type TopologyView } from '#runtime/topology/view.ts';
@@ -64,7 +66,8 @@ const allowing = (
   const row = store
     .statement<[string], { readonly body: string }>('SELECT body FROM anomalies WHERE id = ?')
     .get(id);
-  return row && allowanceFor(store.json<Anomaly>(row.body), siteWords(file, sets));
+  const allowance = row && allowanceFor(store.json<Anomaly>(row.body), siteWords(file, sets));
+  return allowance && { ...allowance, command: runnable(allowance.command) };
 };
 
 const tell = (io: CliIo, id: string, judgement: Judgement, allow: Allowance | undefined): void => {

@@ -1,4 +1,5 @@
 /** Carries out `detection`: reads and writes the store of feedback, beside a running node or without one. */
+
 import { join } from 'node:path';
 import { isThere } from '#native/access.ts';
 import { openStore, type Store } from '#native/store.ts';
@@ -6,6 +7,7 @@ import type { Result } from '#proto/result.ts';
 import { THREATS, type Threat } from '#proto/threats.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, failure, refuse } from '#runtime/cli/command.ts';
+import { invocation } from '#runtime/cli/invocation.ts';
 import { siteWords } from '#runtime/cli/shell-words.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
 import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
@@ -70,7 +72,7 @@ const show = (io: CliIo, { changes, configured, loneThreshold }: Site, place: st
   for (const change of list) io.out(lineOf(change, configured));
   for (const proposal of proposals) {
     io.out(`proposed: ${moveOf(proposal, configured)}`);
-    io.out(`  accept it: node runtime detection accept ${place} ${proposal.threat}`);
+    io.out(`  accept it: ${invocation()} detection accept ${place} ${proposal.threat}`);
   }
   return EXIT.ok;
 };
