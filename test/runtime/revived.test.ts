@@ -113,16 +113,29 @@ test('neither does one that an ended actor got first of all', async () => {
   expect(await deliver(system, 1)).toBe('poison');
 });
 
+const stash = (system: System, path: string): Promise<boolean> =>
+  run(system, path, ({ state }) => {
+    state.stashes = true;
+  });
+
+/**
+ * Ends a member of the pool while it has job `n` in its stash, and returns the outcome. The stop comes from another sender, so it could
+ * overtake the job, which the member would then handle when it returns.
+ */
+const failInStash = async (system: System, member: string, n: number): Promise<string> => {
+  await stash(system, member);
+  await who(system, member);
+  const before = numbersOf(system, member)!.counters.stashed ?? 0;
+  const outcome = deliver(system, n, 'a');
+  await counted(system, member, 'stashed', before + 1);
+  await end(system, member);
+  return outcome;
+};
+
 test('a failed delivery that another member of a pool has handled stays handled', async () => {
   const system = await startWith({ pool: POOL });
   const member = await who(system, 'group.quitter', 'a');
-  await run(system, member, ({ state }) => {
-    state.stashes = true;
-  });
-  const open = deliver(system, 1, 'a');
-  await who(system, 'host');
-  await end(system, member);
-  expect(await open).toBe('no_such_actor');
+  expect(await failInStash(system, member, 1)).toBe('no_such_actor');
   expect(await deliver(system, 1, 'a')).toBe('ok');
   await revive(system, member);
   expect(await deliver(system, 2, 'a')).toBe('ok');
@@ -205,11 +218,6 @@ test.each([
   expect(repeated).toEqual(['ok', 'poison', 'ok', 'poison', 'ok']);
 });
 
-const stash = (system: System, path: string): Promise<boolean> =>
-  run(system, path, ({ state }) => {
-    state.stashes = true;
-  });
-
 test('a failed delivery stays failed while the one that has overtaken it is still open', async () => {
   const system = await startWith();
   await end(system, 'group.quitter');
@@ -255,12 +263,8 @@ test('two ends of a member do not fail what another has handled between them', a
   const system = await startWith({ pool: POOL });
   const member = await who(system, 'group.quitter', 'a');
   for (const n of [1, 3]) {
-    await stash(system, member);
-    await who(system, member);
-    const failed = deliver(system, n, 'a');
-    await who(system, 'host');
-    await end(system, member);
-    expect([await failed, await deliver(system, n + 1, 'a')]).toEqual(['no_such_actor', 'ok']);
+    expect(await failInStash(system, member, n)).toBe('no_such_actor');
+    expect(await deliver(system, n + 1, 'a')).toBe('ok');
     await revive(system, member);
   }
   expect(await deliver(system, 5, 'a')).toBe('ok');
