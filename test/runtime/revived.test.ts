@@ -125,9 +125,8 @@ const stash = (system: System, path: string): Promise<boolean> =>
 const failInStash = async (system: System, member: string, n: number): Promise<string> => {
   await stash(system, member);
   await who(system, member);
-  const before = numbersOf(system, member)!.counters.stashed ?? 0;
   const outcome = deliver(system, n, 'a');
-  await counted(system, member, 'stashed', before + 1);
+  await until(() => numbersOf(system, member)!.gauges.stashed === 1);
   await end(system, member);
   return outcome;
 };
