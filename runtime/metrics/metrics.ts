@@ -106,6 +106,8 @@ export const givenName = (stored: string): string => {
 export type MetricsWriter = {
   count(name: string, by: number): void;
   gauge(name: string, value: number): void;
+  /** Sets a gauge to 0, without creating it. */
+  reset(name: string): void;
   /** Observes `value`, `times` times. */
   observe(name: string, value: number, times?: number): void;
   /** A counter, or a distribution if the name says so. */
@@ -156,6 +158,10 @@ export const writeMetrics = (memory: SharedArrayBuffer): MetricsWriter => {
     observe,
     gauge: (name, value) => {
       values[slot(name, 'gauge').at] = value;
+    },
+    reset: (name) => {
+      const known = slots.get(name);
+      if (known?.kind === 'gauge') values[known.at] = 0;
     },
     emit: (name, given) => {
       const value = Number(given);

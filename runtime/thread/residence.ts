@@ -267,6 +267,7 @@ export class Residence implements ThreadControl {
     const mailbox = bornOrDumped({ host, machine, setup, wiring }, entry, this.telling);
     this.mailboxes.set(actor, mailbox);
     mailbox.metrics.gauge('suspended', 0);
+    mailbox.metrics.reset('stashed');
     try {
       await this.enliven(mailbox, entry);
     } catch (error) {

@@ -189,6 +189,14 @@ test('more deliveries may be stashed than other messages, and each is confirmed 
   expect(await counted(system, 'giver', 'done', 30)).toBe(30);
 });
 
+test('what an actor had stashed when its thread died is not counted for its successor', async () => {
+  await run(system, 'mortal', ({ fx }) => fx.stash({ kind: 'note' }));
+  await until(() => numbersOf(system, 'mortal')!.gauges.stashed === 1);
+  await run(system, 'mortal', () => process.exit(3));
+  await until(async () => (await who(system, 'mortal')) === 'mortal');
+  expect(numbersOf(system, 'mortal')!.gauges.stashed).toBe(0);
+});
+
 test('the calls for what a child has not read end when its place is freed: the main thread would keep them', async () => {
   const program = new ProgramQuestions(() => {});
   const calls = [1, 2].map((n) => program.tell(7, note(n), n));
