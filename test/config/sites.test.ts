@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { config as signerConfig } from '#actors/signer/config.ts';
 import { AUDIT_TOPIC, TIMESTAMP_TOLERANCE_S } from '#proto/wire/topics.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
-import { ROOT } from '#test/kit/node/processes.ts';
+import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 
 const { bus, supervise, templates } = parse(
   readFileSync(path.join(ROOT, 'config/sites.yaml'), 'utf8'),
@@ -39,7 +39,10 @@ test.for([
   '%s at a site says that this node lacks the actor, not the file',
   async ([command, words, actor]) => {
     const file = path.join(ROOT, 'config/sites.yaml');
-    const { code, err } = await commandLine(...command, file, ...words, '--node', 'south');
+    const made = temporaryFolder();
+    onTestFinished(made.remove);
+    const site = ['--node', 'south', '--set', `node.dataDir=${made.path}`];
+    const { code, err } = await commandLine(...command, file, ...words, ...site);
     expect(err).toContain(`only the node south, which has no ${actor}`);
     expect(code).toBe(1);
   },
