@@ -23,16 +23,14 @@ import {
   type Command,
   EXIT,
   failure,
-  usageOf,
+  refuse,
 } from '#runtime/cli/command.ts';
 import { command as cluster } from './cluster/command.ts';
 import { prepareGenesis, readGenesisFile } from './genesis-create.ts';
 import { summaries } from './summaries.ts';
 
-const usageFault = (io: CliIo, command: Command, reason: string): number => {
-  io.err(`error: ${reason}\n${usageOf(command)}`);
-  return EXIT.usage;
-};
+const usageFault = (io: CliIo, command: Command, reason: string): number =>
+  refuse(io, command, `error: ${reason}`);
 const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 const keygen: Command = {

@@ -73,11 +73,15 @@ export const actorsOf = (topology: TopologyView, actor: string): readonly ActorV
 export const localActorsOf = (topology: TopologyView, actor: string): readonly ActorView[] =>
   actorsOf(topology, actor).filter(({ at }) => at === undefined || at === topology.node.name);
 
+/** Whether the tree is spread over several nodes. */
+export const isSpread = ({ actors }: TopologyView): boolean =>
+  actors.some(({ at }) => at !== undefined);
+
 /** Says that a command lacks an actor. Of several nodes another one may run it, so the file is not blamed then. */
-export const lacks = ({ file, node, actors }: TopologyView, what: string): string =>
-  actors.some(({ at }) => at !== undefined)
-    ? `this command reaches only the node ${node.name}, which has no ${what}`
-    : `${file} has no ${what}`;
+export const lacks = (topology: TopologyView, what: string): string =>
+  isSpread(topology)
+    ? `this command reaches only the node ${topology.node.name}, which has no ${what}`
+    : `${topology.file} has no ${what}`;
 
 /** The folder of the actor or group at this path of the tree. */
 export const folderAt = (dataDir: string, path: string): string =>

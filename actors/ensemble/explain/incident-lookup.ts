@@ -10,7 +10,7 @@ import { connectNode, dataDirOf, faultText } from '#runtime/cli/running-node.ts'
 import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
 import type { Problem } from '#runtime/topology/problem.ts';
-import type { TopologyView } from '#runtime/topology/view.ts';
+import { isSpread, type TopologyView } from '#runtime/topology/view.ts';
 import type { Site } from './actions.ts';
 import { gather } from './asking.ts';
 import type { Known } from './known.ts';
@@ -81,7 +81,7 @@ const placeAt = async (
   const loaded = await loadTopology(file, { set, env: process.env, everyNode: true });
   const topology = loaded.ok ? ok(loaded.value.view) : loaded;
   // Each of several nodes has a subfolder with its name, and node.dataDir is the folder above.
-  const isOfSeveral = topology.ok && topology.value.actors.some(({ at }) => at !== undefined);
+  const isOfSeveral = topology.ok && isSpread(topology.value);
   const own = isOfSeveral
     ? [...nodeSettings(basename(dataDir)), `node.dataDir=${dirname(dataDir)}`]
     : [`node.dataDir=${dataDir}`];
