@@ -1,14 +1,14 @@
 /** The chain on disk (node:sqlite through native/store.ts, WAL, synchronous=FULL). A commit is one transaction. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CHAIN_FILE, CHAIN_MIGRATIONS, CHECKED_TABLES } from '#native/chain-file.ts';
 import { crypto } from '#native/crypto.ts';
 import { isBadPage } from '#native/disk.ts';
+import { readGenesis } from '#native/genesis-file.ts';
 import { openStore, type Store } from '#native/store.ts';
 import { hex } from '#proto/bytes.ts';
 import type { Trust } from '#proto/consensus/certificate.ts';
 import { blockHash } from '#proto/consensus/header.ts';
-import { configHash, type Genesis, genesisCommittee, pinnedGenesis } from '#proto/genesis.ts';
+import { configHash, type Genesis, genesisCommittee } from '#proto/genesis.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import { type KnownDigests, knowDigest, readBlocks } from './block-reads.ts';
 import type { Commands } from './chain.ts';
@@ -32,13 +32,6 @@ import type { Query, Self } from './messages.ts';
 
 const deliver = (port: IoPort<Self>, message: Self): void => {
   if (!port.deliver(message)) throw new Error('the executor does not take what its store read');
-};
-
-const genesisOf = (port: IoPort<Self>): Genesis => {
-  const { file, sha256 } = port.node.genesis;
-  const genesis = pinnedGenesis(readFileSync(file), sha256, crypto);
-  if (!genesis.ok) throw new Error(`genesis ${file}: ${genesis.error}`);
-  return genesis.value;
 };
 
 /** Throws if the folder has blocks of another genesis. */
@@ -116,7 +109,7 @@ export const io: Io<ExecutorConfig, Self, Commands> = (config, port) => {
   return {
     commands: {
       load: () => {
-        const genesis = genesisOf(port);
+        const genesis = readGenesis(port.node.genesis);
         refuseOtherChain(port.dataDir, store, sql, genesis);
         trust = { committee: genesisCommittee(genesis, crypto), crypto };
         ttlMs = genesis.parameters.anomalyTtlMs;
