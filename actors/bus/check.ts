@@ -2,7 +2,7 @@
 import { accessSync, constants } from 'node:fs';
 import { cannotBeRead, shownVariable } from '#proto/secret-file.ts';
 import { AUDIT_TOPIC, TOPICS } from '#proto/wire/topics.ts';
-import { hasImpossiblePort, TOPIC_NAME } from '#runtime/bus/kafka/access.ts';
+import { hasImpossiblePort, TOPIC_NAME, TOPIC_NAME_RULE } from '#runtime/bus/kafka/access.ts';
 import { fileWarnings } from '#runtime/topology/files.ts';
 import { didYouMean } from '#runtime/topology/nearest.ts';
 import {
@@ -41,7 +41,7 @@ const ofNames = ({ topics }: BusConfig): Finding[] => {
 const misnamed = (name: string): string | undefined =>
   TOPIC_NAME.test(name)
     ? undefined
-    : `Kafka cannot have a topic ${JSON.stringify(name)}: use letters, digits and ._-, at most 249`;
+    : `Kafka cannot have a topic ${JSON.stringify(name)}: use ${TOPIC_NAME_RULE}`;
 
 const ofKafka = ({ tls, sasl, topics }: KafkaConfig): Finding[] => {
   const lacksPassword =

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { brokers, sasl, tls } from '#runtime/bus/kafka/access.ts';
+import { brokers, sasl, TEXT_LENGTH_MAX, tls } from '#runtime/bus/kafka/access.ts';
 
 const MIB = 1 << 20;
 const HOUR_MS = 3_600_000;
@@ -70,6 +70,7 @@ const kafka = z
     clientId: z
       .string()
       .min(1)
+      .max(TEXT_LENGTH_MAX)
       .default('cybermesh')
       .describe("Client id, which appears in the brokers' logs"),
     tls: tls.optional(),
@@ -82,6 +83,7 @@ const kafka = z
     groupPrefix: z
       .string()
       .regex(/^[\w.-]*$/, 'letters, digits and ._-')
+      .max(TEXT_LENGTH_MAX)
       .default('cybermesh-')
       .describe(
         "Prefix of the consumer groups' names; use a different one for each chain on a Kafka cluster",

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { networkSchema } from '#proto/network-schema.ts';
-import { brokers, sasl, tls } from '#runtime/bus/kafka/access.ts';
+import { brokers, sasl, TOPIC_NAME, TOPIC_NAME_RULE, tls } from '#runtime/bus/kafka/access.ts';
 import { DATE_ORDERS } from './flows/times.ts';
 
 const file = z
@@ -227,7 +227,7 @@ const kafka = z
     brokers,
     topic: z
       .string()
-      .regex(/^[\w.-]{1,249}$/, 'letters, digits and ._-')
+      .regex(TOPIC_NAME, TOPIC_NAME_RULE)
       .describe('Topic whose records are flows, each a JSON object or a protobuf of GoFlow2'),
     group: z
       .string()

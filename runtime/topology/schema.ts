@@ -1,6 +1,6 @@
 /** The lines of a topology's supervision tree, without the actors' own settings. */
 import { z } from 'zod';
-import { TOPIC_NAME } from '#runtime/bus/kafka/access.ts';
+import { TOPIC_NAME, TOPIC_NAME_RULE } from '#runtime/bus/kafka/access.ts';
 import { ATTEMPTS_DEFAULT, PHASE_DEFAULT, STASH_DEFAULT } from '#runtime/spec.ts';
 import { BACKOFF } from '#supervisors/backoff.ts';
 import { word } from './nodes-section.ts';
@@ -84,7 +84,7 @@ export const mailbox = z.strictObject({
 export const kept = z.strictObject({
   topic: z
     .string()
-    .regex(TOPIC_NAME, 'letters, digits and ._-, at most 249')
+    .regex(TOPIC_NAME, TOPIC_NAME_RULE)
     .optional()
     .describe('Kafka topic that stores the messages; without it they are stored on disk'),
   maxMb: z

@@ -23,7 +23,11 @@ export const brokers = z
   .describe('Bootstrap brokers, as host:port or [IPv6 address]:port');
 
 /** What brokers accept as the name of a topic. */
-export const TOPIC_NAME = /^[\w.-]{1,249}$/;
+export const TOPIC_NAME = /^(?!\.\.?$)[\w.-]{1,249}$/;
+export const TOPIC_NAME_RULE = 'letters, digits and ._-, at most 249, and not just . or ..';
+
+/** A text in Kafka's protocol has at most 32,767 bytes, and a character takes up to three. */
+export const TEXT_LENGTH_MAX = 10_000;
 
 export const tls = z
   .strictObject({

@@ -58,6 +58,16 @@ test('a name that Kafka cannot give a topic is refused by the check, and stays a
   expect(await problems({ driver: 'embedded', topics })).toEqual([]);
 });
 
+test.each([
+  ['topics', { [TOPICS.dlq]: '.' }],
+  ['topics', { [TOPICS.dlq]: '..' }],
+  ['clientId', '€'.repeat(11_000)],
+  ['groupPrefix', 'g'.repeat(33_000)],
+])('the check refuses a value of %s that no broker takes', async (setting, value) => {
+  const found = await problems({ driver: 'kafka', brokers: ['b:9092'], [setting]: value });
+  expect(found).toEqual([expect.stringContaining(setting)]);
+});
+
 test('a password comes from a file or a variable, and an empty one is refused by name', () => {
   const file = path.join(folder.path, 'password');
   writeFileSync(file, 'from-file\n');
