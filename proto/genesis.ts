@@ -112,7 +112,6 @@ export const genesisSchema = z.strictObject({
 
 export type Genesis = z.output<typeof genesisSchema>;
 export type GenesisParameters = Genesis['parameters'];
-export type GenesisProducer = Genesis['producers'][number];
 
 export const defaultParameters: GenesisParameters = {
   stateMachine: STATE_MACHINE_VERSION,

@@ -35,6 +35,3 @@ export const openLog = (node: string, level: LogLevel, fd: number): Log => {
     flush: lines.flush,
   };
 };
-
-/** A log that discards everything, for a live view that displays the important events itself. */
-export const silentLog = (): Log => ({ write: () => undefined, flush: () => undefined });

@@ -18,6 +18,7 @@ import {
   sizes,
 } from '#test/kit/house/rules.ts';
 import { functionsOf, importsOf } from '#test/kit/house/source-scan.ts';
+import { unusedExports } from '#test/kit/house/unused-exports.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 
 const NOT_OURS = /^(?:node_modules|data|coverage|\.git)$/;
@@ -81,6 +82,18 @@ const READ_TOGETHER = [
 test('files do not import each other in a circle, not even for types', () => {
   const circles = importCircles(product).map((circle) => circle.join(', '));
   expect(circles.filter((circle) => !READ_TOGETHER.includes(circle))).toEqual([]);
+});
+
+/** The runtime finds these by their names: the exports of an actor's `check.ts`, and vitest's `setup`. */
+const FOUND_BY_NAME = /^actors\/\w+\/check\.ts: (?:check|warn)$|\/temporary\.ts: setup$/;
+
+test('whatever a file exports is used', () => {
+  expect(unusedExports(code).filter((one) => !FOUND_BY_NAME.test(one))).toEqual([]);
+  const own = source('a.ts', 'export const a = 1;\nexport const b = a;\nexport type C = 1;');
+  expect(unusedExports([own, source('d.ts', "import type { C } from './a.ts';")])).toEqual([
+    'a.ts: b',
+  ]);
+  expect(unusedExports([own, source('d.ts', "import * as all from './a.ts';")])).toEqual([]);
 });
 
 test('a core has no clock, no randomness, no await, no node: import and no I/O, nor has proto/', () => {

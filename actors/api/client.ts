@@ -154,4 +154,3 @@ export const client = (
     },
   };
 };
-export type Client = ReturnType<typeof client>;

@@ -19,8 +19,6 @@ import type { Surplus } from './log-file.ts';
 import { type audit, auditing, DROPPED, INTERRUPTED } from './protocol.ts';
 
 type FromOthers = MessagesTo<typeof audit>;
-type List = Extract<FromOthers, { readonly kind: 'list' }>;
-export type Filter = Omit<List, 'kind' | 'replyTo'>;
 
 export type Self =
   | FromOthers
@@ -41,8 +39,7 @@ export type Self =
   /** Time to see what commands have left in the inbox. */
   | { readonly kind: 'look' }
   | { readonly kind: 'minute' }
-  | { readonly kind: 'posted'; readonly letters: readonly Letter[] }
-  | { readonly kind: 'found'; readonly replyTo: List['replyTo']; readonly entries: Uint8Array };
+  | { readonly kind: 'posted'; readonly letters: readonly Letter[] };
 
 export type Commands = HeadsCommands & {
   open: null;
@@ -53,7 +50,6 @@ export type Commands = HeadsCommands & {
   look: null;
   /** Deletes inbox files whose entries are in the log. */
   discard: { readonly letters: readonly string[] };
-  find: { readonly filter: Filter; readonly replyTo: List['replyTo'] };
 };
 
 type Waiting = {
@@ -250,12 +246,6 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       const { kind: _, replyTo, ...deed } = message;
       return take(state, { deed, replyTo }, fx, atMs);
     }
-    case 'list': {
-      const { kind: _, replyTo, ...filter } = message;
-      return fx.io('find', { filter, replyTo });
-    }
-    case 'found':
-      return fx.reply(message.replyTo, { entries: message.entries });
     case 'written':
       return written(state, message, fx, atMs);
     case 'refused':

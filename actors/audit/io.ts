@@ -3,7 +3,7 @@ import { isAbsolute, join } from 'node:path';
 import { crypto, readPrivateKey } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';
 import { isShortage } from '#native/shortage.ts';
-import { hex, utf8 } from '#proto/bytes.ts';
+import { hex } from '#proto/bytes.ts';
 import { type RoleBook, roleBook } from '#proto/roles.ts';
 import type { Io } from '#runtime/actor.ts';
 import type { AuditConfig } from './config.ts';
@@ -11,7 +11,6 @@ import type { Commands, Self } from './core.ts';
 import { hold } from './held.ts';
 import { openInbox, UNDELETED } from './letters.ts';
 import { openLogFile } from './log-file.ts';
-import { LISTED_MAX, newest } from './reading.ts';
 import { signedLine } from './signed-line.ts';
 
 const DISPLACED =
@@ -80,11 +79,6 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
         deliver({ kind: 'written', surplus, head });
       },
       forget: ({ upToSeq }) => log.forget(upToSeq).catch((fault) => warn(UNDELETED, fault)),
-      find: async ({ filter, replyTo }) => {
-        const limit = Math.min(filter.limit, LISTED_MAX);
-        const found = await newest(port.dataDir, { ...filter, limit });
-        deliver({ kind: 'found', replyTo, entries: utf8(JSON.stringify(found)) });
-      },
     },
     close: () => log.close(),
   };

@@ -1,5 +1,5 @@
 /** The audit log: who has changed what, or was refused. */
-import { address, blob, f64, oneOf, question, service, str, u32 } from '#runtime/actor.ts';
+import { address, f64, oneOf, question, service, str } from '#runtime/actor.ts';
 
 /** Where an action came from. `node` is the node itself, for example when it starts. */
 export const VIAS = ['page', 'api', 'command', 'node'] as const;
@@ -7,7 +7,6 @@ export type Via = (typeof VIAS)[number];
 
 /** `refused`: the caller was not permitted. `failed`: the action was permitted but did not succeed. */
 export const OUTCOMES = ['done', 'refused', 'failed'] as const;
-export type Outcome = (typeof OUTCOMES)[number];
 
 /** Begins the reason of a call that the API did not live to answer. */
 export const INTERRUPTED = 'the call was interrupted, and may have taken effect';
@@ -46,14 +45,6 @@ export const audit = address('audit', {
     },
     /** `seq` is 0 if the entry was only counted, because this minute had too many of its kind. See also DROPPED. */
     { seq: f64 },
-  ),
-  /**
-   * Lists the entries before `before` (0 for all), newest first. An empty filter matches everything. `action` matches a prefix, and
-   * the others match the whole field. `entries` is a JSON array of Entry (entry.ts).
-   */
-  list: question(
-    { before: f64, limit: u32, who: str, via: str, action: str, target: str, outcome: str },
-    { entries: blob },
   ),
 });
 

@@ -1,11 +1,11 @@
 /** Reads entries back, the newest first. */
-import type { Filter } from './core.ts';
 import type { Sealed } from './entry.ts';
 import { piecesOf, segmentsIn, throwIfKept } from './log-file.ts';
 
-export const LISTED_MAX = 1000;
+/** An empty text matches everything. `action` matches a prefix, and the others match the whole field. */
+type Filter = { readonly [name in 'who' | 'via' | 'action' | 'target' | 'outcome']: string };
 
-const fits = (entry: Sealed, filter: Omit<Filter, 'before' | 'limit'>): boolean =>
+const fits = (entry: Sealed, filter: Filter): boolean =>
   entry.action.startsWith(filter.action) &&
   (['who', 'via', 'target', 'outcome'] as const).every(
     (name) => filter[name] === '' || entry[name] === filter[name],
@@ -23,7 +23,9 @@ const entryIn = (line: string): Sealed | undefined => {
   }
 };
 
-export type Wanted = Omit<Filter, 'limit'> & {
+export type Wanted = Filter & {
+  /** Only entries before this sequence number; 0 for all. */
+  readonly before: number;
   /** Excludes entries before this time, in Unix ms. */
   readonly sinceMs?: number;
 };
@@ -51,7 +53,7 @@ const lastIn = async (file: string, wanted: Wanted, limit: number): Promise<read
 /** Returns at most `limit` matching entries, newest first. With `onUnread`, a file that cannot be read is skipped. */
 export const newest = async (
   folder: string,
-  { limit, ...wanted }: Wanted & Pick<Filter, 'limit'>,
+  { limit, ...wanted }: Wanted & { readonly limit: number },
   onUnread?: (fault: unknown) => void,
 ): Promise<readonly Sealed[]> => {
   const found: Sealed[] = [];

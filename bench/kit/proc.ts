@@ -11,13 +11,6 @@ export const cpuSeconds = (file: string): number => {
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 };
 
-/** CPU seconds used by all child processes that have exited. */
-export const childrenCpuSeconds = (): number => {
-  const text = readFileSync('/proc/self/stat', 'utf8');
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[13]) + Number(fields[14])) / TICKS_PER_SECOND;
-};
-
 /** Calls `read` for each thread of a process, skipping threads that exit in the meantime. */
 export const eachThread = (
   pid: number,

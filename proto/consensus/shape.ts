@@ -19,8 +19,6 @@ export const SIGNATURE_BYTES = 64;
 export const uint: Parse<number> = (value) =>
   typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : undefined;
 
-export const flag: Parse<boolean> = (value) => (typeof value === 'boolean' ? value : undefined);
-
 export const exactly =
   <const T extends number | string>(wanted: T): Parse<T> =>
   (value) =>

@@ -11,7 +11,6 @@ export type AiMessages = {
   readonly evidence: EvidenceEvent;
   readonly policy: PolicyEvent;
 };
-export type AiMessage<K extends AiKind = AiKind> = AiMessages[K];
 
 /** A message with its kind. */
 export type AiSubject =

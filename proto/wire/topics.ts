@@ -87,6 +87,3 @@ export const DLQ_HEADERS = {
 
 /** Marks a dead letter that was too large for the bus, and has no value. */
 export const TRUNCATED_HEADER = 'truncated';
-
-/** W3C trace context; a header of the bus, never inside the signed bytes. */
-export const TRACEPARENT_HEADER = 'traceparent';

@@ -20,13 +20,3 @@ export const figuresIn = (text: string): Figures => {
   }
   return found;
 };
-
-/** Sums the metrics over all actors of that name. Returns null if there is no such actor. */
-export const sumOf = (figures: Figures, actor: string, names: readonly string[]): number | null => {
-  const own = [...figures.values()].filter((one) => one.actor === actor);
-  if (own.length === 0) return null;
-  return own.reduce(
-    (sum, { values }) => sum + names.reduce((all, name) => all + (values.get(name) ?? 0), 0),
-    0,
-  );
-};

@@ -125,7 +125,6 @@ export const desiredElements = (layout: Layout) => {
       drop(id);
       return () => keep(id, policy);
     },
-    has: (id: string): boolean => policies.has(id),
     ids: (): IterableIterator<string> => policies.keys(),
     sets,
     /** The policies that need the set of this name. */

@@ -1,7 +1,5 @@
 /** How figures, spans and times are written: always with a unit, in the reader's zone, and never a zero for what is missing. */
 
-export const MISSING = 'not known';
-
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const fine = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
 
