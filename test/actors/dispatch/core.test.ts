@@ -1,13 +1,12 @@
 import { expect, test } from 'vitest';
 import { crypto } from '#native/crypto.ts';
-import { hex } from '#proto/bytes.ts';
+import { hex, utf8 } from '#proto/bytes.ts';
 import { decodeCommitProof, provenPolicy, verifyCommitProof } from '#proto/commit-proof.ts';
 import { leaderOf } from '#proto/consensus/leader.ts';
 import type { KeyPair } from '#proto/crypto.ts';
 import { type Genesis, genesisCommittee } from '#proto/genesis.ts';
-import { verifyControl } from '#proto/wire/control.ts';
+import { signControl, verifyControl } from '#proto/wire/control.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
-import type { BusRecord } from '#runtime/bus/record.ts';
 import { build, commit, genesisParent, parentIn } from '#test/kit/chain/chain-driver.ts';
 import { GENESIS_TIME_MS, keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { type DispatchHost, dispatchHost } from '#test/kit/chain/dispatch-host.ts';
@@ -66,6 +65,8 @@ const policiesOn = (bus: TestBus) =>
     if (!event.ok) throw new Error(event.error.detail);
     return event.value;
   });
+
+type Update = ReturnType<typeof policiesOn>[number];
 
 const commitsOn = (bus: TestBus) =>
   published(bus, TOPICS.commits).map((bytes) => {
@@ -232,22 +233,24 @@ test('a policy that only some readers would believe is published again for the o
   expect(topic).toHaveLength(3);
 });
 
-test('a policy on the topic with a broken proof holds nothing back', async () => {
-  const one = await world();
-  const bad = await world();
-  const forger = await dispatchOf(bad, leader, freshFolder());
-  grow(bad.chain, undefined, [anomalyTx()]);
-  forger.work();
-  forger.advance(0);
-  const [event] = recordsIn(bad.bus, TOPICS.policyUpdates);
-  const value = event?.value.slice() ?? new Uint8Array(0);
-  value[value.length - 10] = (value[value.length - 10] ?? 0) ^ 1;
-  recordsIn(one.bus, TOPICS.policyUpdates).push({ ...(event as BusRecord), value });
+test.for<[string, number, (genuine: Update) => Partial<Update>]>([
+  ['its genuine proof is not published again', 1, () => ({})],
+  [
+    'a broken proof holds nothing back',
+    2,
+    ({ commitProof }) => ({ commitProof: commitProof.subarray(1) }),
+  ],
+  ['the proof of another rule holds nothing back', 2, () => ({ ruleData: utf8('{}') })],
+])('a policy that a validator has signed with %s', async ([, count, change]) => {
+  const one = await publishedOf(1);
+  const topic = recordsIn(one.bus, TOPICS.policyUpdates);
+  const genuine = policiesOn(one.bus)[0]!;
+  const value = signControl('policy-update', { ...genuine, ...change(genuine) }, leader.sign);
+  topic[0] = { ...topic[0]!, value };
   const host = await dispatchOf(one, other, freshFolder());
-  grow(one.chain, undefined, [anomalyTx()]);
   host.work();
-  host.advance(2500);
-  expect(recordsIn(one.bus, TOPICS.policyUpdates)).toHaveLength(2);
+  host.advance(3000);
+  expect(topic).toHaveLength(count);
 });
 
 test('a removal goes out as a tombstone with a proof of its own', async () => {
