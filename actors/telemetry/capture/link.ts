@@ -105,8 +105,11 @@ export const ppp: Layer = (frame, at, end) => {
   return NONE.notIp;
 };
 
-/** A direction byte in front, as pppd writes it. */
+/** A direction byte in front of the whole header. */
 const pppWithDirection: Layer = (frame, at, end) => ppp(frame, at + 1, end);
+
+/** pppd writes the direction in place of the address, and keeps the control field. */
+const pppd: Layer = (frame, at, end) => ppp(frame, at + 2, end);
 
 /** RFC 2516: six bytes of session header. */
 const pppoe: Layer = (frame, at, end) => ppp(frame, at + 6, end);
@@ -195,23 +198,48 @@ const pflog: Layer = (frame, at, end) =>
   at < end ? ip(frame, at + Math.ceil(frame.view.getUint8(at) / 4) * 4, end) : NONE.cut;
 
 const WIFI = { data: 2, qos: 0x08, noData: 0x04, bothWays: 0x03, protected: 0x40, order: 0x80 };
+/** The flag of the QoS field for an A-MSDU, and the size of the header of each of its subframes. */
+const AGGREGATE = { flag: 0x80, bytes: 14 };
 
-/** IEEE 802.11: data frames carry LLC behind a header whose length its first two bytes tell. */
-const wifi: Layer = (frame, at, end) => {
+/**
+ * IEEE 802.11: data frames carry LLC behind a header whose length its first two bytes tell. Some drivers pad that header to four
+ * bytes. A frame yields one packet, so of an aggregate only the first is read.
+ */
+const wifi = (frame: Frame, at: number, end: number, isPadded = false): number => {
   if (at + 2 > end) return NONE.cut;
   const control = frame.view.getUint8(at);
   const flags = frame.view.getUint8(at + 1);
   const subtype = control >> 4;
   if (((control >> 2) & 3) !== WIFI.data || (subtype & WIFI.noData) !== 0) return NONE.notIp;
   if ((flags & WIFI.protected) !== 0) return NONE.encrypted;
-  let bytes = (flags & WIFI.bothWays) === WIFI.bothWays ? 30 : 24;
-  if ((subtype & WIFI.qos) !== 0) bytes += (flags & WIFI.order) === 0 ? 2 : 6;
-  return llc(frame, at + bytes, end);
+  const qosAt = (flags & WIFI.bothWays) === WIFI.bothWays ? 30 : 24;
+  if (at + qosAt >= end) return NONE.cut;
+  const hasQos = (subtype & WIFI.qos) !== 0;
+  const bytes = qosAt + (hasQos ? ((flags & WIFI.order) === 0 ? 2 : 6) : 0);
+  const body = at + (isPadded ? Math.ceil(bytes / 4) * 4 : bytes);
+  const isAggregate = hasQos && (frame.view.getUint8(at + qosAt) & AGGREGATE.flag) !== 0;
+  return llc(frame, body + (isAggregate ? AGGREGATE.bytes : 0), end);
+};
+
+/** The first two fields of radiotap, the bit that announces another word of fields, and the flag for a padded header. */
+const RADIOTAP = { time: 0x01, flags: 0x02, more: 0x80, padded: 0x20 };
+
+/** The flags come after the words that list the fields, and after the time, which has eight bytes and is aligned to them. */
+const radiotapFlags = ({ view }: Frame, at: number, bytes: number): number => {
+  const present = view.getUint8(at + 4);
+  let next = 8;
+  while (next < bytes && (view.getUint8(at + next - 1) & RADIOTAP.more) !== 0) next += 4;
+  if ((present & RADIOTAP.time) !== 0) next = Math.ceil(next / 8) * 8 + 8;
+  return (present & RADIOTAP.flags) !== 0 && next < bytes ? view.getUint8(at + next) : 0;
 };
 
 /** Radiotap: a header of receiver metadata, with its length in the third and fourth bytes. */
-const radiotap: Layer = (frame, at, end) =>
-  at + 4 > end ? NONE.cut : wifi(frame, at + frame.view.getUint16(at + 2, true), end);
+const radiotap: Layer = (frame, at, end) => {
+  if (at + 8 > end) return NONE.cut;
+  const bytes = frame.view.getUint16(at + 2, true);
+  if (at + bytes > end) return NONE.cut;
+  return wifi(frame, at + bytes, end, (radiotapFlags(frame, at, bytes) & RADIOTAP.padded) !== 0);
+};
 
 const PPI = 192;
 const PKTAP = 258;
@@ -251,7 +279,7 @@ const LAYERS: ReadonlyMap<number, Layer> = new Map([
   [113, cooked],
   [117, pflog],
   [127, radiotap],
-  [166, pppWithDirection],
+  [166, pppd],
   [PPI, ppi],
   [204, pppWithDirection],
   [228, ip],

@@ -52,9 +52,9 @@ const gtp: Opener = (frame, at, end) => {
   const { view } = frame;
   const flags = view.getUint8(at);
   if ((flags & 0xf0) !== 0x30 || view.getUint8(at + 1) !== 0xff) return NO_TUNNEL;
-  let next = at + 8;
-  if ((flags & 0x07) !== 0) {
-    next += 4;
+  // Any of three flags adds four bytes. The last of them names an extension only if the flag for extensions is set.
+  let next = at + ((flags & 0x07) === 0 ? 8 : 12);
+  if ((flags & 0x04) !== 0) {
     while (next <= end && view.getUint8(next - 1) !== 0) {
       const bytes = next < end ? view.getUint8(next) * 4 : 0;
       if (bytes === 0) return NONE.cut;

@@ -76,7 +76,7 @@ test.skipIf(!hasTshark)(
   () => {
     const payload = payloadOf({ capture: { source: 'pcap', path: 'wrapped.pcapng' } });
     const datagram = ip4(payload.src_ip, payload.dst_ip, 6, tcp({ from: 9, to: 22, flags: 'S' }));
-    const all = [...TUNNELS, ...LINKS];
+    const all = [...TUNNELS, ...LINKS].filter(({ link }) => link !== 166); // tshark cannot read that of pppd.
     const frames = all.map(({ link, wrap }) => {
       const bytes = Uint8Array.from(wrap(datagram));
       return { timeUs: payload.first_seen_ms * 1000, link, bytes, originalBytes: bytes.length };

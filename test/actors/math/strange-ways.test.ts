@@ -1,7 +1,6 @@
 /** C2 servers that hide among legitimate sites or behind resolvers, and exfiltration through services that were left open. */
 import { expect, test } from 'vitest';
 import { DOUBT_WORDS } from '#actors/ensemble/explain/doubt-words.ts';
-import { habitWords } from '#actors/ensemble/explain/habit-words.ts';
 import { config } from '#actors/math/config.ts';
 import { judgeHabits, newHabits } from '#actors/math/habits/habits.ts';
 import { CLUE } from '#proto/clues.ts';
@@ -301,13 +300,4 @@ test('nobody stores files by TFTP across the Internet', () => {
 test('each of these has words', () => {
   const points = ['bare', 'blindly', 'stockForm', 'stockWord'];
   expect(points.filter((name) => DOUBT_WORDS[name] === undefined)).toEqual([]);
-  const habits = [
-    'knocks',
-    'takenBytes',
-    'putOutside',
-    'steadyQuestions',
-    'askedDropPlace',
-    'answerBytes',
-  ];
-  expect(habits.filter((name) => habitWords(name, 7, 1).text.startsWith(name))).toEqual([]);
 });

@@ -66,8 +66,7 @@ test.each(ALL.map((one) => [one.name, one] as const))(
 );
 
 test.skipIf(!hasTshark)('tshark finds the same datagrams in all of them (needs tshark)', () => {
-  // By default, tshark does not decode VXLAN on the port that Linux uses.
-  const known = ALL.filter(({ name }) => name !== 'VXLAN on the port of Linux');
+  const known = ALL.filter(({ isUnknownToTshark }) => !isUnknownToTshark);
   const links = [...new Set(known.map(({ link }) => link))];
   const bytes = Uint8Array.from([
     ...sectionHeader(),

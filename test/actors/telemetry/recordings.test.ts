@@ -3,7 +3,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import path from 'node:path';
-import { gzipSync, zstdCompressSync } from 'node:zlib';
+import { constants, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { config } from '#actors/features/config.ts';
 import { createMeter, type FlowBatch } from '#actors/features/meter/meter.ts';
@@ -202,6 +202,10 @@ const pzstd = (bytes: Uint8Array): Uint8Array => {
 test.each([
   ['gzip', inTwo((bytes) => gzipSync(bytes))],
   ['zstd', inTwo((bytes) => zstdCompressSync(bytes))],
+  [
+    'zstd and the checksum that its command adds',
+    inTwo((bytes) => zstdCompressSync(bytes, { params: { [constants.ZSTD_c_checksumFlag]: 1 } })),
+  ],
   ['pzstd', inTwo(pzstd)],
 ])('a capture packed with %s in two parts is read to its end', async (_, bytes) => {
   const file = path.join(folder(), 'packed.pcap');

@@ -5,12 +5,15 @@ const zeros = (count: number): number[] => Array.from({ length: count }, () => 0
 const isV6 = (datagram: readonly number[]): boolean => (datagram[0] ?? 0) >> 4 === 6;
 const etherType = (datagram: readonly number[]): number[] =>
   isV6(datagram) ? [0x86, 0xdd] : [0x08, 0x00];
+const pppType = (datagram: readonly number[]): number[] => [0, isV6(datagram) ? 0x57 : 0x21];
 const MAC = zeros(12).map(() => 2);
 
 export type Encapsulation = {
   readonly name: string;
   /** Link type of the capture. */
   readonly link: number;
+  /** By default, tshark does not decode it. */
+  readonly isUnknownToTshark?: true;
   readonly wrap: (datagram: readonly number[]) => readonly number[];
 };
 
@@ -38,12 +41,43 @@ const SWITCH_TAGS = [
 
 /** Link layers other than Ethernet, and headers that come between Ethernet and IP. */
 export const LINKS: readonly Encapsulation[] = [
-  { name: 'PPP', link: 9, wrap: (d) => [0xff, 3, 0, isV6(d) ? 0x57 : 0x21, ...d] },
+  { name: 'PPP', link: 9, wrap: (d) => [0xff, 3, ...pppType(d), ...d] },
   { name: 'PPP with short fields', link: 9, wrap: (d) => [isV6(d) ? 0x57 : 0x21, ...d] },
+  { name: 'PPP with MPLS', link: 9, wrap: (d) => [0xff, 3, 2, 0x81, 0, 1, 1, 64, ...d] },
+  { name: 'PPP with a direction', link: 204, wrap: (d) => [1, 0xff, 3, ...pppType(d), ...d] },
+  {
+    name: 'the PPP of pppd',
+    link: 166,
+    isUnknownToTshark: true,
+    wrap: (d) => [1, 3, ...pppType(d), ...d],
+  },
+  {
+    name: 'the PPP of pppd, received',
+    link: 166,
+    isUnknownToTshark: true,
+    wrap: (d) => [0, 3, ...pppType(d), ...d],
+  },
+  { name: 'pflog', link: 117, wrap: (d) => [61, isV6(d) ? 24 : 2, ...zeros(62), ...d] },
+  { name: 'enc', link: 109, wrap: (d) => [isV6(d) ? 24 : 2, ...zeros(11), ...d] },
+  {
+    name: 'cooked LLC',
+    link: 113,
+    wrap: (d) => [0, 0, 0, 1, 0, 6, ...zeros(8), 0, 4, ...inSnap(d)],
+  },
+  {
+    name: 'cooked LLC, version 2',
+    link: 276,
+    wrap: (d) => [0, 4, ...zeros(6), 0, 1, 0, 6, ...zeros(8), ...inSnap(d)],
+  },
+  {
+    name: 'a VLAN in a cooked capture, version 2',
+    link: 276,
+    wrap: (d) => [0x81, 0, ...zeros(6), 0, 1, 0, 6, ...zeros(8), 0, 7, ...etherType(d), ...d],
+  },
   { name: 'raw IP, 12', link: 12, wrap: (d) => d },
   { name: 'raw IP, 14', link: 14, wrap: (d) => d },
   { name: 'raw IP, 101', link: 101, wrap: (d) => d },
-  { name: 'PPP in HDLC', link: 50, wrap: (d) => [0xff, 3, 0, isV6(d) ? 0x57 : 0x21, ...d] },
+  { name: 'PPP in HDLC', link: 50, wrap: (d) => [0xff, 3, ...pppType(d), ...d] },
   { name: 'Cisco HDLC', link: 104, wrap: (d) => [0x0f, 0, ...etherType(d), ...d] },
   { name: 'NFLOG', link: 239, wrap: nflog },
   { name: 'ATM with SNAP', link: 100, wrap: inSnap },
@@ -56,6 +90,42 @@ export const LINKS: readonly Encapsulation[] = [
     name: 'IEEE 802.11',
     link: 105,
     wrap: (d) => [0x88, 1, 0, 0, ...MAC, ...zeros(8), 0, 0, ...inSnap(d)],
+  },
+  {
+    name: 'IEEE 802.11 between access points, with HT control',
+    link: 105,
+    wrap: (d) => [0x88, 0x83, 0, 0, ...MAC, ...zeros(14), 0, 0, ...zeros(4), ...inSnap(d)],
+  },
+  {
+    name: 'IEEE 802.11 with an A-MSDU',
+    link: 105,
+    wrap: (d) => [
+      0x88,
+      1,
+      0,
+      0,
+      ...MAC,
+      ...zeros(8),
+      0x80,
+      0,
+      ...MAC,
+      0,
+      8 + d.length,
+      ...inSnap(d),
+    ],
+  },
+  {
+    name: 'radiotap with padding after the header',
+    link: 127,
+    wrap: (d) => [0, 0, 9, 0, 2, 0, 0, 0, 0x20, 0x88, 1, 0, 0, ...MAC, ...zeros(12), ...inSnap(d)],
+  },
+  {
+    name: 'radiotap with two words of fields, a time and padding',
+    link: 127,
+    wrap: (d) => [
+      ...[0, 0, 25, 0, 3, 0, 0, 0x80, ...zeros(16), 0x20],
+      ...[0x88, 1, 0, 0, ...MAC, ...zeros(12), ...inSnap(d)],
+    ],
   },
   {
     name: 'radiotap',
@@ -82,7 +152,7 @@ export const LINKS: readonly Encapsulation[] = [
     link: 1,
     wrap: (d) => [
       ...[...MAC, 0x88, 0x64, 0x11, 0, 0, 1, (2 + d.length) >> 8, (2 + d.length) & 0xff],
-      ...[0, isV6(d) ? 0x57 : 0x21, ...d],
+      ...[...pppType(d), ...d],
     ],
   },
 ];
@@ -99,6 +169,7 @@ export const TUNNELS: readonly Encapsulation[] = [
   { name: 'VXLAN', link: 1, wrap: (d) => overUdp(4789, [...VXLAN, ...ethernet(d)]) },
   {
     name: 'VXLAN on the port of Linux',
+    isUnknownToTshark: true,
     link: 1,
     wrap: (d) => overUdp(8472, [...VXLAN, ...ethernet(d)]),
   },
@@ -111,6 +182,38 @@ export const TUNNELS: readonly Encapsulation[] = [
     name: 'GTP-U',
     link: 1,
     wrap: (d) => overUdp(2152, [0x30, 0xff, d.length >> 8, d.length & 0xff, 0, 0, 0, 1, ...d]),
+  },
+  {
+    name: 'GTP-U of 5G, with a session container',
+    link: 1,
+    wrap: (d) =>
+      overUdp(2152, [0x34, 0xff, 0, 8 + d.length, 0, 0, 0, 1, 0, 0, 0, 0x85, 1, 0x10, 9, 0, ...d]),
+  },
+  {
+    // Without the flag for extensions, the byte that would name the first one means nothing.
+    name: 'GTP-U with a sequence number',
+    link: 1,
+    wrap: (d) => overUdp(2152, [0x32, 0xff, 0, 4 + d.length, 0, 0, 0, 1, 0, 9, 0xff, 0xff, ...d]),
+  },
+  {
+    name: 'PPTP',
+    link: 1,
+    wrap: (d) =>
+      over(47, [
+        0x30,
+        0x81,
+        0x88,
+        0x0b,
+        0,
+        4 + d.length,
+        0,
+        1,
+        ...zeros(8),
+        0xff,
+        3,
+        ...pppType(d),
+        ...d,
+      ]),
   },
   {
     name: 'TZSP',
