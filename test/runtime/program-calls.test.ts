@@ -28,6 +28,12 @@ beforeAll(async () => {
   const children = [
     { name: 'echo', module },
     { name: 'many', actor: 'echo', module, pool: { size: 2, threads: 1 } },
+    {
+      name: 'all',
+      actor: 'echo',
+      module,
+      pool: { size: 2, threads: 1, route: 'broadcast' } as const,
+    },
     { name: 'library', module: fixture('library'), thread: 'echo' },
   ];
   system = await startSystem({ dataDir, children }, (event) => {
@@ -64,6 +70,19 @@ test('an answer may be given in a later step; without one the deadline ends the 
   expect(await later).toEqual({ ok: true, value: { id: 7 } });
   const never = await system.ask(one, { kind: 'hold', id: 8 }, 50);
   expect(never).toEqual({ ok: false, error: 'timeout' });
+});
+
+test('a broadcast pool gives the first answer of its members, and fails only if all of them do', async () => {
+  const all = at(echo, '.all');
+  expect(await system.ask(all, { kind: 'hold', id: 1 }, 50)).toEqual({
+    ok: false,
+    error: 'timeout',
+  });
+  const asked = system.ask(all, { kind: 'hold', id: 2 }, 600_000);
+  await until(() => ['all.all-1', 'all.all-2'].every((path) => system.facts()[path]?.held === '2'));
+  await system.tell(at(echo, '.all.all-1'), { kind: 'end' });
+  await system.tell(at(echo, '.all.all-2'), { kind: 'release' });
+  expect(await asked).toEqual({ ok: true, value: { id: 2 } });
 });
 
 test('a question ends when its actor crashes, and the next incarnation answers again', async () => {

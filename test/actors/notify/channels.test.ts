@@ -194,6 +194,14 @@ test('a syslog message is one line of RFC 5424, whatever its text', () => {
   expect(text).toBe('\ufeffx"} <!channel> & ] \ufffd \\');
 });
 
+test('the level of a syslog message rises with the severity, from notice to critical', () => {
+  const levels = [1, 3, 4, 6, 7, 8, 9, 10].map((severity) => {
+    const [, priority] = RFC_5424.exec(syslogLine({ ...notice, severity }, ORIGIN)) ?? [];
+    return Number(priority) % 8;
+  });
+  expect(levels).toEqual([5, 5, 4, 4, 3, 3, 2, 2]);
+});
+
 test('a syslog message of any text is readable and within 2,048 bytes', () => {
   // The text includes lone surrogates, and many characters that are special in syslog.
   const sign = fc.oneof(

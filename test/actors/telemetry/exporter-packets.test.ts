@@ -257,17 +257,21 @@ test('sFlow: packets by their first bytes, in both forms of samples, and counter
   expect(counters).toEqual({ exporter_packets: 3, exporter_packets_lost: 3 });
 });
 
-test('sFlow: packets whose addresses the switch has read itself', () => {
-  const { read, flows } = reader();
-  const fields = joined(
-    ...[number(60, 4), number(17, 4), Uint8Array.of(198, 18, 1, 12, 10, 5, 12, 254)],
-    ...[50_001, 53, 0, 0].map((value) => number(value, 4)),
-  );
-  const head = joined(...[1, 3, 10, 0, 0, 3, 4, 1].map((value) => number(value, 4)));
-  read(packetSflow(1, block(1, head, block(3, fields))));
-  expect(flows.map(ends)).toEqual(['198.18.1.12:50001 > 10.5.12.254:53']);
-  expect(flows[0]).toMatchObject({ protocol: 17, forward: { packets: 1, bytes: 60 } });
-});
+test.for([
+  [3, [198, 18, 1, 12], '198.18.1.12:50001 > 198.18.1.13:53'],
+  [4, [0xfd, ...Array(14).fill(0), 12], 'fd00::c:50001 > fd00::d:53'],
+] as const)(
+  'sFlow: addresses that the switch has read itself, in record %i',
+  ([kind, from, flow]) => {
+    const { read, flows } = reader();
+    const words = (...values: number[]) => joined(...values.map((value) => number(value, 4)));
+    const both = Uint8Array.of(...from, ...from.slice(0, -1), 13);
+    const fields = joined(words(60, 17), both, words(50_001, 53, 0, 0));
+    read(packetSflow(1, block(1, words(1, 3, 10, 0, 0, 3, 4, 1), block(kind, fields))));
+    expect(flows.map(ends)).toEqual([flow]);
+    expect(flows[0]).toMatchObject({ protocol: 17, forward: { packets: 1, bytes: 60 } });
+  },
+);
 
 test('lost packets and records are counted by their sequence numbers, round their end too', () => {
   const { read, counters } = reader();

@@ -6,9 +6,11 @@ import path from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import actor from '#actors/telemetry/actor.ts';
 import { config, type ExporterConfig } from '#actors/telemetry/config.ts';
+import { droppedAt } from '#actors/telemetry/exporters/kernel-drops.ts';
 import { collectorOf } from '#actors/telemetry/exporters/listening.ts';
 import type { Reporter } from '#actors/telemetry/step.ts';
 import { FLOW, FLOW_MARK, recordsOf } from '#proto/flow-batch.ts';
+import { hasIpv6 } from '#test/kit/machine/dual-stack.ts';
 import { type Flow5, packet5 } from '#test/kit/traffic/exporter-packets.ts';
 import { addressText } from '#test/kit/traffic/metering.ts';
 import { type ReadBatch, telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
@@ -23,10 +25,10 @@ const FLOW5 = {
   flags: 0x1b,
 } as const;
 
-const opened = async (settings: object) => {
+const opened = async (settings: object, to = '127.0.0.1') => {
   const folder = mkdtempSync(path.join(tmpdir(), 'telemetry-'));
   const reader = await telemetryReader(folder, { kind: 'netflow', port: 0, ...settings });
-  const socket = createSocket('udp4');
+  const socket = createSocket(to.includes(':') ? 'udp6' : 'udp4');
   const rows: ReadBatch[] = [];
   const reading = reader.read((batch) => {
     rows.push(batch);
@@ -43,9 +45,9 @@ const opened = async (settings: object) => {
   const port = Number(/"port":(\d+)/.exec(listening() ?? '')?.[1]);
   const send = (flows: readonly Flow5[] = [FLOW5]): void => {
     const seconds = Math.floor(Date.now() / 1e3);
-    socket.send(packet5({ seconds, uptimeMs: 100_000 }, flows), port, '127.0.0.1');
+    socket.send(packet5({ seconds, uptimeMs: 100_000 }, flows), port, to);
   };
-  return { reader, rows, reading, send };
+  return { reader, rows, reading, send, port };
 };
 
 test('what an exporter sends to the port becomes a row', async () => {
@@ -104,6 +106,19 @@ test.each([
   }
   expect(log).toEqual(Array(times).fill(expect.stringContaining('in one direction only')));
 });
+
+test.skipIf(!hasIpv6).for([
+  ['::1', '::1'],
+  ['::ffff:127.0.0.1', '127.0.0.1'],
+] as const)(
+  'the IPv6 socket %s hears %s, and its drops are known (needs IPv6)',
+  async ([host, to]) => {
+    const { reader, send, port } = await opened({ host }, to);
+    send();
+    await expect.poll(() => reader.counters.exporter_packets).toBe(1);
+    expect(droppedAt({ address: host, family: 'IPv6', port })).toBe(0);
+  },
+);
 
 test('senders that the settings do not name are refused, and the log says so', async () => {
   const { reader, rows, send } = await opened({ waitS: 1, from: ['203.0.113.0/24'] });

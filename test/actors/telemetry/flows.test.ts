@@ -173,13 +173,16 @@ test.each([
   ['2017-07-05T11:42:48Z', 1_499_254_968_000_000],
   ['05/07/2017 11:42:48 AM', 1_499_254_968_000_000],
   ['5/7/2017 1:42', 1_499_218_920_000_000],
+  ['05/07/2017 07:12:48 -04:30', 1_499_254_968_000_000],
+  ['5 Jul 2017', 1_499_212_800_000_000],
+  ['1499254968000000000', 1_499_254_968_000_000],
   ['1499254968.5', 1_499_254_968_500_000],
   ['1499254968623', 1_499_254_968_623_000],
 ])('%s is a point in time', (text, us) => {
   expect(timeOf(text)).toBe(us);
 });
 
-test.each(['', 'soon', '2017-13', '99'])('%j is no point in time', (text) => {
+test.each(['', 'soon', '2017-13', '99', '5 Anf 2017'])('%j is no point in time', (text) => {
   expect(timeOf(text)).toBeNaN();
 });
 
@@ -187,6 +190,7 @@ test.each([
   ['10.1.2.3', '10.1.2.3'],
   ['::', '0:0:0:0:0:0:0:0'],
   ['::ffff:10.1.2.3', '10.1.2.3'],
+  ['64:ff9b::10.1.2.3', '64:ff9b:0:0:0:0:a01:203'],
   ['fe80::1', 'fe80:0:0:0:0:0:0:1'],
 ])('%s is an address', (text, written) => {
   const out = new Uint8Array(16);
@@ -194,12 +198,19 @@ test.each([
   expect(addressText(out)).toBe(written);
 });
 
-test.each(['', '10.1.2', '10.1.2.3.4', '1.2.3.256', ':', '1::2::3', '12345::', 'g::1'])(
-  '%j is no address',
-  (text) => {
-    expect(putAddress(text, new Uint8Array(16))).toBe(false);
-  },
-);
+test.each([
+  '',
+  '10.1.2',
+  '10.1.2.3.4',
+  '1.2.3.256',
+  ':',
+  '1::2::3',
+  '12345::',
+  'g::1',
+  '::ffff:10.1.2',
+])('%j is no address', (text) => {
+  expect(putAddress(text, new Uint8Array(16))).toBe(false);
+});
 
 test('quoted cells are read as RFC 4180 writes them', () => {
   expect(cellsOf('a,"b,c","d""e",,"f"')).toEqual(['a', 'b,c', 'd"e', '', 'f']);

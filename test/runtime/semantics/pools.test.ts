@@ -142,6 +142,26 @@ test('broadcast: a message reaches every member; of their answers the first coun
   expect(system.deadLetters().total).toBe(0);
 });
 
+test('broadcast: giving a question up ends it at every member', async () => {
+  const { run, wait, heard } = await withPool({ size: 3, route: 'broadcast' });
+  run('sender', ({ fx, to }) => {
+    const ask = (n: number, key: string): void =>
+      fx.ask(
+        to('worker'),
+        { kind: 'query', n, key: '' },
+        { kind: 'answered' } as never,
+        600_000,
+        key,
+      );
+    ask(1, 'withdrawn');
+    fx.giveUp('withdrawn');
+    ask(2, 'kept');
+  });
+  // Each member answers in order, so an answer to the first question would come first.
+  await wait('answered');
+  expect(heard('answered')[0]!.data).toMatchObject({ result: { ok: true, value: { n: 2 } } });
+});
+
 test('a pool whose members have all ended: watchers learn it with the last, messages are dead letters', async () => {
   stage = await theatre([
     poolOf(puppet('worker', { restart: 'temporary' }), { size: 2, route: 'round-robin' }),

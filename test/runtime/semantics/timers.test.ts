@@ -75,6 +75,18 @@ test('fired and not handled: cancel and clear withdraw it', () => {
   expect(line).toHaveLength(3);
 });
 
+test('a timer waits for longer than the 25 days that one of Node can', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const delayMs = 60 * 86_400_000;
+  const fired = vi.fn();
+  new Timers(() => {}).after(delayMs, undefined, fired);
+  vi.advanceTimersByTime(delayMs - 1);
+  expect(fired).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(1);
+  expect(fired).toHaveBeenCalledOnce();
+});
+
 test('timers end with their actor', async () => {
   // The actor restarts within its thread, because the end of a thread would end any timer.
   stage = await theatre([puppet('b'), puppet('a', { thread: 'b' })]);

@@ -1,6 +1,6 @@
 /** The commands `users` and `tokens`, run as from a terminal. */
 import { createHash } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterAll, expect, test } from 'vitest';
@@ -34,6 +34,31 @@ test('a user is added with a password from standard input, listed and removed', 
   expect(readAccounts(file).users).toEqual([]);
 });
 
+test('a new password replaces the old one, unless it is too short', async () => {
+  const password = await keepPassword('the first password');
+  changeAccounts(file, (now) => ({
+    ...now,
+    users: [{ name: 'cy', role: 'admin', madeAtMs: 0, password }],
+  }));
+  const change = (typed: string) => {
+    const changing = launchCybermesh(['users', 'password', 'cy', ...TOPOLOGY], { input: true });
+    changing.type(`${typed}\n`);
+    return changing.done;
+  };
+  expect(await change('short')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('at least'),
+  });
+  expect(readAccounts(file).users).toMatchObject([{ password }]);
+  expect((await change('the second password')).code).toBe(0);
+  const [cy] = readAccounts(file).users;
+  expect([cy!.role, await isPassword('the second password', cy!.password)]).toEqual([
+    'admin',
+    true,
+  ]);
+  await commandLine('users', 'remove', 'cy', ...TOPOLOGY);
+});
+
 test('a token is printed once and kept as a hash, with its end and its scope', async () => {
   const scope = ['--only', '/metrics', '--for', '2d'];
   const { out, code } = await commandLine('tokens', 'add', 'prometheus', ...TOPOLOGY, ...scope);
@@ -45,6 +70,11 @@ test('a token is printed once and kept as a hash, with its end and its scope', a
   expect(readFileSync(file, 'utf8')).not.toContain(out.trim());
   const listed = await commandLine('tokens', 'list', ...TOPOLOGY, '-o', 'json');
   expect(JSON.parse(listed.out)).toEqual([expect.not.objectContaining({ hash: token!.hash })]);
+  expect((await commandLine('tokens', 'list', ...TOPOLOGY)).out).toMatch(
+    /^prometheus +viewer +until .*\/metrics\n$/,
+  );
+  const again = await commandLine('tokens', 'add', 'prometheus', ...TOPOLOGY, '--role', 'admin');
+  expect([again.code, again.out, readAccounts(file).tokens]).toEqual([1, '', [token]]);
   expect((await commandLine('tokens', 'revoke', 'prometheus', ...TOPOLOGY)).code).toBe(0);
   expect(readAccounts(file).tokens).toEqual([]);
 });
@@ -138,9 +168,13 @@ test('a password that is typed is asked for twice and never shown', async () => 
 test('a file that is damaged, open to others or of a newer release is refused by name', () => {
   const broken = path.join(folder.path, 'broken.json');
   const read = (text: string, mode = 0o600) => {
-    writeFileSync(broken, text, { mode });
+    writeFileSync(broken, text);
+    chmodSync(broken, mode);
     return () => readAccounts(broken);
   };
+  for (const mode of [0o640, 0o602]) {
+    expect(read('{"version":1,"users":[],"tokens":[]}', mode)).toThrow(/chmod 600/);
+  }
   expect(read('{')).toThrow(/not valid JSON/);
   expect(read('{"version":2}')).toThrow(/version 2, which a newer release wrote/);
   expect(read('{"version":1,"users":[{}],"tokens":[]}')).toThrow(/damaged at users.0/);
