@@ -35,7 +35,7 @@ ${Object.values(ACTIONS)
 The folder is a data folder (by default ./data), or a copy of the log's own. A topology file, with --set as at the
 start of the node, stands for its data folder. The node need not be running.`,
   run: async ([word, ...args], io) => {
-    if (word === undefined) return refuse(io, audit, `${WORDS.join(', ')} is missing`);
+    if (word === undefined) return refuse(io, audit, `an action (${WORDS.join(', ')}) is missing`);
     if (Object.hasOwn(ACTIONS, word)) {
       return ACTIONS[word]!.run(args, io).catch((fault) => unreadable(io, fault));
     }

@@ -24,9 +24,9 @@ A later verdict replaces an earlier one. explain and the API show the latest, an
 const detection: Command = {
   summary: summaries.detection,
   usage: `detection thresholds <topology> [-o json]
-detection calibration <topology> [-o json]
-detection accept <topology> <threat> [-o json]
-detection revert <topology> <change> [-o json]
+       node runtime detection calibration <topology> [-o json]
+       node runtime detection accept <topology> <threat> [-o json]
+       node runtime detection revert <topology> <change> [-o json]
 
 thresholds shows those in force, the score that an engine needs alone, each change with its number and cause, and the
 changes that the agents' figures suggest. accept applies a suggested change. revert undoes a change, and earlier verdicts

@@ -257,7 +257,7 @@ const restart = async (args: readonly string[], io: CliIo): Promise<number> => {
 export const command: Command = {
   summary: summaries.cluster,
   usage: `cluster [options]
-cluster restart [<name> ...] [--data folder]
+       node runtime cluster restart [<name> ...] [--data folder]
 
 Starts config/detector.yaml, four times config/validator.yaml and config/enforcer.yaml, on a Kafka broker
 and a PostgreSQL database. Keys and genesis are made at the first start. A process that ends is started
