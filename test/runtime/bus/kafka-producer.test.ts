@@ -51,6 +51,31 @@ test('no offsets are made up for a batch that the broker had appended before', a
   expect(await publish([record, record])).toMatchObject([{ offset: -1 }, { offset: -1 }]);
 });
 
+test.for(['OUT_OF_ORDER_SEQUENCE_NUMBER', 'UNKNOWN_PRODUCER_ID', 'INVALID_PRODUCER_EPOCH'])(
+  'after %s the batch goes out under a new identity, whose numbers begin at 0',
+  async (type) => {
+    const { publish, produce, link, said } = refusedOnce('NOT_LEADER_FOR_PARTITION');
+    await publish([record]);
+    produce.mockClear().mockRejectedValueOnce(Object.assign(new Error(type), { type }));
+    vi.spyOn(await link.any(), 'initProducerId').mockResolvedValue({
+      producerId: '8',
+      producerEpoch: 0,
+    });
+    expect(await publish([record, record])).toMatchObject([{ outcome: 'ok' }, { outcome: 'ok' }]);
+    await publish([record]);
+    const sent = produce.mock.calls.map(([one]) => [
+      one.producerId,
+      one.topicData[0].partitions[0].firstSequence,
+    ]);
+    expect(sent).toEqual([
+      ['7', 1],
+      ['8', 0],
+      ['8', 2],
+    ]);
+    expect(said).toEqual([expect.stringContaining('may hold repeats')]);
+  },
+);
+
 /** A topic has two partitions when a batch is sent to the second, and only one when the broker refuses that batch. */
 const shrinking = async () => {
   let leaders = [1, 1];

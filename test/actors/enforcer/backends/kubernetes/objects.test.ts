@@ -1,7 +1,7 @@
 /** For every address, a network plugin that applies the generated objects allows or denies what the policies say. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { bodiesOf, openBody } from '#actors/enforcer/backends/kubernetes/objects.ts';
+import { blocksIn, bodiesOf, openBody } from '#actors/enforcer/backends/kubernetes/objects.ts';
 import { piecesOf } from '#actors/enforcer/backends/kubernetes/pieces.ts';
 import { canMeet, type Selector } from '#actors/enforcer/backends/kubernetes/selectors.ts';
 import { shardsOf, weightOfAll } from '#actors/enforcer/backends/kubernetes/shards.ts';
@@ -39,6 +39,31 @@ for (const weightMax of [1000, 12]) {
     );
   });
 }
+
+test('so it does if no object may be added, and the policies are spread over those of earlier ones', () => {
+  const families = new Set<number>();
+  fc.assert(
+    fc.property(targets, targets, flows, (earlier, later, tried) => {
+      const standing = bodiesAll(earlier, 3).map(({ metadata }) => metadata);
+      const policies = [...earlier.slice(2), ...later];
+      const objects = DIRECTIONS.flatMap((direction) => {
+        const blocks = blocksIn(SITE, groupFor(direction), standing);
+        for (const { family } of blocks) families.add(family);
+        const own = claimsFor(policies).filter((claim) => claim.direction === direction);
+        return bodiesOf(SITE, groupFor(direction), own, 1_000_000, blocks);
+      });
+      const shards = objects
+        .map(({ metadata }) => metadata.name)
+        .filter((name) => /-v[46]-/.test(name));
+      expect(standing.map(({ name }) => name)).toEqual(expect.arrayContaining(shards));
+      const isAllowed = (one: (typeof tried)[number]) =>
+        !isDenied(policies, one) || isFailsafe(one);
+      expect(tried.filter((one) => passes(objects, one) !== isAllowed(one))).toEqual([]);
+    }),
+    { seed: SEED, numRuns: 60 },
+  );
+  expect(families.size).toBe(2);
+});
 
 test('whatever is denied, pods of the cluster reach each other as before', () => {
   fc.assert(
