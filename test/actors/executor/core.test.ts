@@ -181,6 +181,8 @@ test('a proof of another block, of a lower one, or none is refused', async () =>
   const ofSecond = anchorBytes(blockIn(second).header, blockIn(third).header);
   expect(reasonFor(third, ofSecond)).toBe('proof-below');
   expect(reasonFor(other, ofSecond)).toBe('proof-of-another');
+  const unknown = { ...blockIn(second).header, timeMs: 1 };
+  expect(reasonFor(second, anchorBytes(unknown, blockIn(third).header))).toBe('proof-of-another');
   expect(reasonFor(first, utf8('none'))).toBe('bad-proof');
   expect(reasonFor(first, ofSecond)).toBe('');
   host.close();

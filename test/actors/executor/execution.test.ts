@@ -254,6 +254,7 @@ test('an operator removes a policy; the tombstone stays until it would have expi
   expect(buildOn(chain, removed, [again]).refused[0]?.reason).toBe('no-such-policy');
   const later = buildOn(chain, removed, [], { timeMs: added.header.timeMs + 601_000 }).version;
   expect(stateAt(later, policyKey('policy-1'))).toBeNull();
+  expect(stateAt(later, TOTALS_KEY)?.active).toBe(0);
 });
 
 test('nobody but an operator removes a policy, whatever detectors may propose', () => {

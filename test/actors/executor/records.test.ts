@@ -139,3 +139,19 @@ test('blocks that wait for the disk keep their order', async () => {
 });
 
 const blockHeight = (answer: Answer): number => blockIn(answer).header.height;
+
+test('a block whose receipt was altered on disk is not served, although no certificate covers receipts', async () => {
+  const folder = freshFolder();
+  const host = await executorHost(folder, genesis);
+  grow(host, 4);
+  const db = new DatabaseSync(join(folder, CHAIN_FILE));
+  const row = db.prepare('SELECT committed FROM blocks WHERE height = 3').get()!;
+  const bytes = Buffer.from(row.committed as Uint8Array);
+  bytes[bytes.lastIndexOf(anomalyOf({ flows: 2 }).id)]! ^= 1;
+  db.prepare('UPDATE blocks SET committed = ? WHERE height = 3').run(bytes);
+  db.close();
+  const read = host.ask({ kind: 'read', fromHeight: 1, maxBlocks: 9, maxBytes: 1e7, waitMs: 0 });
+  const served = decodeCommittedList(read?.blocks as Uint8Array);
+  expect(served.map((one) => blockOf(one).header.height)).toEqual([1, 2]);
+  host.close();
+});

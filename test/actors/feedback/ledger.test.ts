@@ -53,6 +53,12 @@ test('an anomaly that ends while the store recounts the outcomes still counts', 
 });
 
 /** Enough blocks that the first ones are no longer in memory. */
+test('a validator that repeats its word about a block is still one validator', () => {
+  const ledger = newLedger();
+  const say = (validator: string) => sayHeight(ledger, 1, { validator, said: 'x', policies: 5 }, 4);
+  expect(['a', 'a', 'a', 'b'].map(say)).toEqual([false, false, false, true]);
+});
+
 const commitMany = (ledger: Ledger): void => {
   const word = { validator: 'v', said: '', policies: 0 };
   for (let height = 1; height <= 5000; height++) sayHeight(ledger, height, word, 1);

@@ -124,6 +124,17 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
     expect(await looking()()).toMatchObject({ admins: [ADMIN], limitations: '' });
   });
 
+  test('a long connection to another server is no session', async () => {
+    const listener =
+      '   2: 00000000:01BB 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 4700 1\n';
+    write('proc/net/tcp', CONNECTIONS.replaceAll(':0016', ':01BB') + listener);
+    runs(60, 'nginx: master process', 4700);
+    const look = looking();
+    await look();
+    nowMs += 10 * MINUTE_MS;
+    expect(await look()).toMatchObject({ admins: [] });
+  });
+
   test('an agent that sees no other process takes sessions from systemd-logind, until they are closed', async () => {
     write('run/systemd/sessions/7', 'UID=1000\nSTATE=active\nREMOTE_HOST=198.51.100.7\n');
     write('run/systemd/sessions/8', 'UID=1000\nSTATE=active\nTTY=tty1\n');

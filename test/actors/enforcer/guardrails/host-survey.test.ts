@@ -97,6 +97,8 @@ test('no more than a share of the peers seen lately is cut off, all policies tog
   expect(code(rule({ cidrs: ['203.0.113.0/28'] }), { ...busy, peers: peers.slice(1) })).toBe(
     'allowed',
   );
+  expect(code(rule({ cidrs: ['203.0.113.0/28'] }, 'reject'), busy)).toBe('too-many-peers');
+  expect(code(rule({ cidrs: ['203.0.113.0/28'] }, 'rate_limit'), busy)).toBe('allowed');
   const cut = cutOffPeers([rule({ cidrs: ['203.0.113.0/29'] })], busy);
   const more = checkProtectedAddresses(rule({ cidrs: ['203.0.113.8/29'] }), busy, cut, 0.5);
   expect(more).toMatchObject({ error: { code: 'too-many-peers' } });

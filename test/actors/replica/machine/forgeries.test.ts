@@ -14,6 +14,7 @@ import {
   qcBy,
   signHeader,
   tcBy,
+  voteBy,
 } from '#test/kit/simulator/signed.ts';
 import {
   hashOf,
@@ -22,6 +23,7 @@ import {
   ofKind,
   others,
   proposalOf,
+  selfKey,
   solo,
   votesIn,
 } from '#test/kit/simulator/solo.ts';
@@ -133,6 +135,66 @@ test('a vote of another epoch does not count, although its sender has signed it'
   expect(refusals(machine.hear(peer, { kind: 'vote', vote }))).toEqual(['bad signature of a vote']);
 });
 
+test('votes and timeouts in the name of others make no certificate', () => {
+  const machine = solo();
+  const { signature } = voteBy(selfKey, b1.header);
+  const effects = others.flatMap((key) => {
+    const [vote, claim] = [voteBy(key, b1.header), claimBy(key, 1, 0)];
+    const timeout = { claim, highQc: genesisQc, lastTc: null };
+    const another = key === peer ? leader1 : peer;
+    return [
+      ...machine.hear(key, { kind: 'vote', vote: { ...vote, signature } }),
+      ...machine.hear(key, {
+        kind: 'timeout',
+        timeout: { ...timeout, claim: { ...claim, signature } },
+      }),
+      ...machine.hear(another, { kind: 'timeout', timeout }),
+    ];
+  });
+  const each = ['bad signature of a vote', 'invalid timeout', 'a timeout of another'];
+  expect([refusals(effects), machine.state.view]).toEqual([[...each, ...each, ...each], 1]);
+});
+
+test('a proposal with other transactions than its header names gets no vote, and does not displace the genuine one', () => {
+  const machine = solo();
+  const txs = [{ kind: 'anomaly', bytes: Uint8Array.of(1) }] as const;
+  const effects = machine.serve(machine.hear(leader1, proposalOf({ ...b1, txs }, genesisQc, null)));
+  expect([refusals(effects), votesIn(effects)]).toEqual([
+    ['a block that does not fit its place'],
+    [],
+  ]);
+  expect(votesIn(machine.serve(machine.hear(leader1, proposalOf(b1, genesisQc, null))))).toEqual([
+    1,
+  ]);
+});
+
+test('a leader that proposes without end is convicted once, and two of its blocks are kept', () => {
+  const machine = solo();
+  const effects = Array.from({ length: 20 }, (_, k) =>
+    blockOn(genesis, [], { timeMs: NOW_MS - k }),
+  ).flatMap((block) => machine.hear(leader1, proposalOf(block, genesisQc, null)));
+  expect([ofKind(effects, 'evidence').length, machine.state.nodes.size]).toEqual([1, 2]);
+});
+
+test('a replica that is no member signs no timeout, however many others do', () => {
+  const machine = solo(null, [], false);
+  const effects = [leader1, peer].flatMap((key) => {
+    const timeout = { claim: claimBy(key, 1, 0), highQc: genesisQc, lastTc: null };
+    return machine.serve(machine.hear(key, { kind: 'timeout', timeout }));
+  });
+  expect(ofKind(effects, 'broadcast')).toEqual([]);
+});
+
+test('a replica halts if a quorum has certified a block beside its chain', () => {
+  const machine = solo();
+  const beside = blockOn({ ...genesis, timeMs: 1 }, [], timely);
+  machine.hear(peer, beat({ highQc: qcBy(others, beside.header) }));
+  const effects = machine.hear(peer, { kind: 'block-reply', block: beside, qc: genesisQc });
+  expect(ofKind(effects, 'halt')).toMatchObject([
+    { reason: expect.stringContaining('forks the chain') },
+  ]);
+});
+
 test('a replica halts if a quorum has certified a block that its own executor refuses', () => {
   const machine = solo();
   machine.hear(leaderKey(b1.header), proposalOf(b1, genesisQc, null));
@@ -160,4 +222,12 @@ test('a peer that floods the replica with requests for blocks is served again on
   expect([served(peer, 1000), served(leader1, 1)]).toEqual([64, 1]);
   machine.feed({ kind: 'timer', id: 'heartbeat', view: 1 });
   expect(served(peer, 1)).toBe(1);
+});
+
+test('a request for committed blocks that the replica does not have is not served', () => {
+  const machine = solo();
+  const asked = [0, 1].flatMap((fromHeight) =>
+    machine.hear(peer, { kind: 'sync-request', fromHeight, blocksMax: 1 }),
+  );
+  expect(ofKind(asked, 'serve-sync')).toEqual([]);
 });
