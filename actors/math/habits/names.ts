@@ -35,7 +35,7 @@ export const CHANNEL_BYTES = 10_000;
 /** The limit is lower if most queries have rare record types. */
 const UNUSUAL_BYTES = 4_000;
 const UNUSUAL_SHARE_MIN = 0.5;
-/** The limit for long names with a few rare record types among them, which is typical of a mostly idle tunnel. */
+/** The limit for long names with rare record types among them. A mostly idle tunnel has only a few of those. */
 const MIXED_BYTES = 3_000;
 const MIXED_SHARE_MIN = 0.1;
 const LONG_NAME_BYTES = 50;
@@ -131,8 +131,11 @@ export const overhear = (
   if (!isLong) return undefined;
   const isMixed =
     unusualShare >= MIXED_SHARE_MIN && asked.newBytes >= LONG_NAME_BYTES * asked.newNames;
-  const usualMin = isMixed ? MIXED_BYTES : isLongest ? LONGEST_BYTES : CHANNEL_BYTES;
-  const bytesMin = unusualShare >= UNUSUAL_SHARE_MIN ? UNUSUAL_BYTES : usualMin;
+  const bytesMin = Math.min(
+    isMixed ? MIXED_BYTES : CHANNEL_BYTES,
+    isLongest ? LONGEST_BYTES : CHANNEL_BYTES,
+    unusualShare >= UNUSUAL_SHARE_MIN ? UNUSUAL_BYTES : CHANNEL_BYTES,
+  );
   if (asked.newBytes < bytesMin) return undefined;
   return {
     domain,

@@ -265,6 +265,33 @@ test('one host alone searches its files for malware, and asks the maker of its g
   expect(searched('mcafee.club')).toEqual(['data_exfil nameBytes']);
 });
 
+test.for([
+  [60, 0, 10_000],
+  [60, 0.2, 3_000],
+  [60, 1, 3_000],
+  [30, 0.2, 10_000],
+  [30, 1, 4_000],
+] as const)(
+  'names of %i characters with a share of %f in rare types are a tunnel from %i characters on',
+  ([nameBytes, share, limit]) => {
+    const asked = (length: number): readonly string[] => {
+      const batch = batchOf(
+        Array.from({ length }, (_, i) => ({ atS: i, to: '10.0.0.1', port: 53, up: 90, down: 160 })),
+      );
+      const view = recordsOf(batch.columns);
+      for (let row = 0; row < length; row += 1) {
+        FLOW.set.questions(view, row, 1);
+        FLOW.set.unusualQuestions(view, row, row % 5 < 5 * share ? 1 : 0);
+        FLOW.set.nameBytes(view, row, nameBytes);
+        FLOW.set.nameHash(view, row, row + 1);
+      }
+      return found(batch);
+    };
+    const names = Math.ceil(limit / nameBytes);
+    expect([asked(names - 1), asked(names)]).toEqual([[], ['malware_c2 nameBytes']]);
+  },
+);
+
 test('orders come in answers, each under a name of its own', () => {
   const told = (names: number, down: number, unusual = 1): readonly string[] => {
     const batch = batchOf(
