@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crypto } from '#native/crypto.ts';
 import { concat, equal, hex, utf8 } from '#proto/bytes.ts';
+import { encodeCanonical } from '#proto/cbor.ts';
 import { type Change, decodeProof, encodeProof, verifyProof } from '#proto/merkle.ts';
 import {
   changedPages,
@@ -223,7 +224,10 @@ test('a stored page with a changed leaf is never believed', () => {
 });
 
 test('bytes that are no proof are refused', () => {
-  for (const bytes of [new Uint8Array(0), utf8('x'), Uint8Array.of(0x82, 0x80, 0x81, 0x40)]) {
+  const none = new Uint8Array(0);
+  const others = [[none], [1, none], [none, 1], [none, none, none]].map((other) => [[], other]);
+  const shapes = [1, [1, []], [[1], []], [[], [], 1], ...others].map((one) => encodeCanonical(one));
+  for (const bytes of [none, utf8('x'), ...shapes]) {
     expect(decodeProof(bytes)).toEqual({ ok: false, error: 'malformed' });
   }
 });

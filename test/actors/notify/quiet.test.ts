@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { isQuiet } from '#actors/notify/quiet.ts';
 
-const NIGHT = { from: '22:00', to: '07:00', zone: 'Europe/Berlin' };
+const NIGHT = { from: '22:00', to: '07:00', zone: 'Europe/Berlin', severityMin: 9 };
 
 test.for([
   ['2027-01-15T20:59:59Z', false],

@@ -33,6 +33,7 @@ const doubleVote: Evidence = {
   second: voteBy(a, rival),
 };
 const leader = keyOf(b2.proposerId);
+const stranger = a === leader ? b : a;
 const doubleProposal: Evidence = {
   kind: 'double-proposal',
   first: signHeader(leader, b2),
@@ -68,12 +69,20 @@ const innocent: readonly (readonly [string, Evidence])[] = [
   ['the same proposal twice', { ...doubleProposal, second: doubleProposal.first }],
   [
     'proposals in different views',
-    { ...doubleProposal, first: signHeader(keyOf(b1.proposerId), b1) },
+    { ...doubleProposal, first: signHeader(leader, headerOn(b1, { view: 6 })) },
   ],
   [
-    'a proposal signed by another',
-    { ...doubleProposal, second: signHeader(a === leader ? b : a, rival) },
+    'proposals of two signers in one view',
+    {
+      ...doubleProposal,
+      second: signHeader(stranger, headerOn(b1, { proposerId: idOfKey(stranger) })),
+    },
   ],
+  [
+    'a proposal of another epoch',
+    { ...doubleProposal, second: signHeader(leader, { ...rival, epoch: 1 }) },
+  ],
+  ['a proposal signed by another', { ...doubleProposal, second: signHeader(stranger, rival) }],
   ['a timeout of an earlier view than the vote', { ...amnesia, claim: claimBy(a, 1, 0) }],
   ['a timeout that knows the QC', { ...amnesia, claim: claimBy(a, 2, 1) }],
   ['a timeout of another signer', { ...amnesia, claim: claimBy(b, 2, 0) }],

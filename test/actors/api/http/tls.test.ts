@@ -38,7 +38,12 @@ afterAll(async () => {
 });
 
 /** Sends a request over a new connection. `trusted` is the CA file, and `shown` names the client certificate and its key. */
-const ask = (trusted: string, shown?: string, route = 'health') =>
+const ask = (
+  trusted: string,
+  shown?: string,
+  route = 'health',
+  { port, headers }: { port: number; headers?: Record<string, string> } = host,
+) =>
   new Promise<{ status: number; hsts: unknown; name: unknown }>((resolve, reject) => {
     const agent = new Agent({
       ca: readFileSync(at(trusted)),
@@ -48,8 +53,8 @@ const ask = (trusted: string, shown?: string, route = 'health') =>
         key: readFileSync(at(`${shown}.key`)),
       }),
     });
-    const url = `https://127.0.0.1:${host.port}/api/v1/${route}`;
-    request(url, { agent }, (response) => {
+    const url = `https://127.0.0.1:${port}/api/v1/${route}`;
+    request(url, { agent, headers }, (response) => {
       const certificate = (response.socket as TLSSocket).getPeerCertificate();
       const hsts = response.headers['strict-transport-security'];
       resolve({ status: response.statusCode!, hsts, name: certificate.subject.CN });
@@ -63,6 +68,18 @@ test('whoever shows a certificate of the authority has the role of its name', as
   // This route requires an operator. No node is behind it, so an authorised call gets 503.
   const status = async (shown?: string) => (await ask('ca.pem', shown, 'runtime/trace')).status;
   expect([await status('client'), await status('other'), await status()]).toEqual([503, 401, 401]);
+});
+
+test("a proxy's certificate gives no role to the clients behind it", async () => {
+  const accounts = { file: at('accounts.json'), certificates: { cybermesh: 'operator' } };
+  const { port, close } = await openHttp({
+    dataDir: at('proxied'),
+    settings: { tls, accounts, trustedProxies: ['127.0.0.1'] },
+  });
+  onTestFinished(close);
+  const status = async (headers = {}) =>
+    (await ask('ca.pem', 'client', 'runtime/trace', { port, headers })).status;
+  expect([await status(), await status({ 'x-forwarded-for': '203.0.113.9' })]).toEqual([503, 401]);
 });
 
 test('a changed certificate counts from the next connection on, and a broken one never', async () => {

@@ -127,6 +127,27 @@ test.each(['expired', 'was deleted'])(
   },
 );
 
+test.for<[string, Partial<PolicyRule>]>([
+  ['a block', { guardrails: { ttl_seconds: 2 } }],
+  [
+    'an allowance for canaries',
+    { action: 'allow', guardrails: { ttl_seconds: 2, canary_scope: true } },
+  ],
+  [
+    'an allowance that needs approval',
+    { action: 'allow', guardrails: { ttl_seconds: 2, approval_required: true } },
+  ],
+])('%s that expired while the agent was away ends no older block', async ([, rule]) => {
+  const { block, order } = ordering();
+  const before = block('before', host);
+  const brief = order({ policy_id: 'brief', target: { ...host, scope: 'node' }, ...rule });
+  const agent = await home.begin();
+  await agent.receive(updateOf(before));
+  home.nowMs = brief.state.committedMs + 3000;
+  await agent.receive(updateOf(brief));
+  expect(await statusOf(agent)).toMatchObject({ before: 'applied' });
+});
+
 test('a block that is read together with a later allowance never comes into force', async () => {
   const { block, allow } = ordering();
   const agent = await home.begin();

@@ -1,6 +1,6 @@
 /** Messages of a faulty member that are right in all but one part. Each is refused for that part, and moves nothing. */
 import { expect, test } from 'vitest';
-import type { Effect } from '#actors/replica/machine/events.ts';
+import { type Effect, LIMITS } from '#actors/replica/machine/events.ts';
 import { type Qc, type Tc, timeoutBytes, voteBytes } from '#proto/consensus/certificate.ts';
 import { type Heartbeat, heartbeatBytes, type Message } from '#proto/consensus/messages.ts';
 import type { SimulatedKey } from '#test/kit/simulator/signatures.ts';
@@ -230,4 +230,16 @@ test('a request for committed blocks that the replica does not have is not serve
     machine.hear(peer, { kind: 'sync-request', fromHeight, blocksMax: 1 }),
   );
   expect(ofKind(asked, 'serve-sync')).toEqual([]);
+});
+
+test('a peer is suspected once, and only after it has missed its heartbeats', () => {
+  const machine = solo();
+  machine.hear(peer, beat({}));
+  const silentMs = LIMITS.heartbeatMs * LIMITS.heartbeatsMissedMax;
+  const suspected = (afterMs: number): number =>
+    ofKind(
+      machine.feed({ kind: 'timer', id: 'heartbeat', view: 1 }, NOW_MS + afterMs),
+      'note',
+    ).filter(({ note }) => note.name === 'suspected' && note.peer === idOfKey(peer)).length;
+  expect([silentMs, silentMs + 1, 2 * silentMs].map(suspected)).toEqual([0, 1, 0]);
 });

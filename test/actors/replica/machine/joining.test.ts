@@ -2,7 +2,14 @@ import { expect, test } from 'vitest';
 import { EVERY_VIEW } from '#actors/replica/machine/rules.ts';
 import { recordOf } from '#actors/replica/machine/state.ts';
 import type { Message } from '#proto/consensus/messages.ts';
-import { blockOn, genesis, genesisQc, incarnationBy, qcBy } from '#test/kit/simulator/signed.ts';
+import {
+  blockOn,
+  genesis,
+  genesisQc,
+  idOfKey,
+  incarnationBy,
+  qcBy,
+} from '#test/kit/simulator/signed.ts';
 import {
   confirmationBy,
   leaderKey,
@@ -110,4 +117,21 @@ test('a member that meets a vote of its own that it does not know signs no more:
     highQc: qcBy([selfKey, first, second], b1.header),
   });
   expect(copy.state.standing).toBe('observer');
+});
+
+test('an incarnation that its validator has not signed is not remembered', () => {
+  const machine = solo();
+  machine.hear(first, knowing({ ...incarnationBy(first, OLD_NONCE), signer: idOfKey(second) }));
+  expect(machine.state.incarnations.has(idOfKey(second))).toBe(false);
+  machine.hear(first, knowing(incarnationBy(second, NONCE)));
+  expect(machine.state.incarnations.get(idOfKey(second))?.nonce).toBe(NONCE);
+});
+
+test('a newcomer joins only when it has the blocks that the others have certified', () => {
+  const machine = newcomer();
+  const highQc = qcBy(others, b1.header);
+  for (const key of others) machine.hear(key, { ...confirmationBy(key, NONCE).message, highQc });
+  expect(machine.state.standing).toBe('newcomer');
+  machine.hear(first, { kind: 'block-reply', block: b1, qc: genesisQc });
+  expect(machine.state.standing).toBe('member');
 });

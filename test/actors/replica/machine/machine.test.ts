@@ -239,7 +239,10 @@ test('f + 1 timeouts of a view: join; a quorum: the next view', () => {
 
 test('a timeout that skips views without a certificate is refused', () => {
   const machine = solo();
-  for (const key of others) machine.hear(key, timeout(key, 7));
+  const notes = others.flatMap((key) => ofKind(machine.hear(key, timeout(key, 7)), 'note'));
+  expect(notes.map(({ note }) => note)).toMatchObject(
+    others.map(() => ({ reason: 'invalid timeout' })),
+  );
   expect(machine.state.view).toBe(1);
 });
 
