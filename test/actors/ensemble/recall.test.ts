@@ -1,5 +1,6 @@
 /** A flow is voted on with the recent scores of its target's windows, but only those of its own source count towards a drop. */
 import { expect, test } from 'vitest';
+import { keysOf, newRecall, recalled, remember } from '#actors/ensemble/recall.ts';
 import { recordsOf, WINDOW } from '#proto/flow-batch.ts';
 import { BEGAN_S, batchOf } from '#test/actors/math/contacts.ts';
 import { A, B, host, NONE, payloadOf, told, windowOf } from './core-host.ts';
@@ -41,4 +42,15 @@ test('a flood by others does not keep an old score of a client alive', () => {
   expect(isDroppedAfter([[A, 0, 0.95], flood[0]!])).toBe(true);
   expect(isDroppedAfter([[A, 0, 0.95], ...flood])).toBe(false);
   expect(isDroppedAfter([[A, 0, 0.95], ...flood, [A, 301, 0.55]])).toBe(false);
+});
+
+test('a score counts for two minutes of traffic, before and after it', () => {
+  const recall = newRecall(10);
+  const keys = keysOf(recall, 'flood', B);
+  const opinion = { engine: 'rules', score: 0.9, confidence: 1, reasons: [] } as const;
+  remember(recall, keys, opinion, [], A, 1_000_000);
+  const scores = [-121, -120, 120, 121].map(
+    (afterS) => recalled(recall, 'rules', keys, 1_000_000 + afterS * 1000, 1)?.score,
+  );
+  expect(scores).toEqual([undefined, 0.9, 0.9, undefined]);
 });

@@ -8,6 +8,7 @@ import { type Commands, core, type Self } from '#actors/ml/core.ts';
 import { parseManifest } from '#actors/ml/manifest.ts';
 import { OWN_MODELS } from '#actors/ml/session.ts';
 import { CLUE } from '#proto/clues.ts';
+import { CONTEXT } from '#proto/context.ts';
 import {
   BATCH_MAX,
   bytesOf,
@@ -32,6 +33,7 @@ type Flow = {
   broken?: boolean;
   /** If set, the flow goes to this port and begins in an unknown protocol. */
   unheardAt?: number;
+  context?: number;
   /** Overrides for features, which otherwise have the values that our own meter would give. */
   odd?: { readonly [N in FeatureName]?: number };
 };
@@ -42,6 +44,7 @@ const batch = (seq: number, flows: readonly Flow[], windows = 0, epoch = 1): Sel
   flows.forEach((flow, row) => {
     const { protocol = 6, packets = 8, payload = 300, broken = false, odd = {}, unheardAt } = flow;
     FLOW.set.clues(view, row, unheardAt === undefined ? 0 : CLUE.unheard);
+    FLOW.set.context(view, row, flow.context ?? 0);
     FLOW.set.destinationPort(view, row, unheardAt ?? 0);
     FLOW.set.protocol(view, row, protocol);
     FLOW.set.packets(view, row, packets);
@@ -133,6 +136,10 @@ test('flows that were seen in part are unlike the training data, and not judged'
 
 test('another protocol than that of the web is not judged, unless it goes to a web server', () => {
   expect(asked([{}, { unheardAt: 1883 }, { unheardAt: 80 }])).toEqual([0, 2]);
+});
+
+test('a flow that a proxy has passed on is not judged', () => {
+  expect(asked([{ context: CONTEXT.proxy }, {}])).toEqual([1]);
 });
 
 test('of later parts of a connection only those are judged in which the server is silent, or hangs up with a refusal', () => {

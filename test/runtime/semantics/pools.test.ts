@@ -142,6 +142,31 @@ test('broadcast: a message reaches every member; of their answers the first coun
   expect(system.deadLetters().total).toBe(0);
 });
 
+test('broadcast: a question outlives a member that ends', async () => {
+  const holds: Step = ({ state, message, say }) => {
+    state.replyTo = message.replyTo;
+    say('query');
+  };
+  stage = await theatre([
+    poolOf(puppet('worker', { restart: 'temporary', on: { query: holds } }), {
+      size: 2,
+      route: 'broadcast',
+    }),
+    puppet('sender', { sends: ['worker', 'worker-2/worker'] }),
+  ]);
+  const { run, wait, heard } = stage;
+  run('sender', ({ fx, to }) => {
+    fx.watch(to('worker-2/worker'), { kind: 'over' } as never);
+    fx.ask(to('worker'), { kind: 'query', n: 7, key: '' }, { kind: 'answered' } as never, 600_000);
+  });
+  await wait('query', 2);
+  run('worker-2', ({ fx }) => fx.stop('normal'));
+  await wait('over');
+  run('worker-1', ({ fx, state }) => fx.reply(state.replyTo as never, { n: 7, by: '' } as never));
+  await wait('answered');
+  expect(heard('answered')).toMatchObject([{ data: { result: { ok: true, value: { n: 7 } } } }]);
+});
+
 test('broadcast: giving a question up ends it at every member', async () => {
   const { run, wait, heard } = await withPool({ size: 3, route: 'broadcast' });
   run('sender', ({ fx, to }) => {
@@ -157,9 +182,12 @@ test('broadcast: giving a question up ends it at every member', async () => {
     fx.giveUp('withdrawn');
     ask(2, 'kept');
   });
-  // Each member answers in order, so an answer to the first question would come first.
+  // Each member answers in order, so all answers to the first question are sent by then.
+  await stage!.until(() => heard('query').filter(({ data }) => data === 2).length === 3);
   await wait('answered');
-  expect(heard('answered')[0]!.data).toMatchObject({ result: { ok: true, value: { n: 2 } } });
+  run('sender', ({ say }) => say('done'));
+  await wait('done');
+  expect(heard('answered')).toMatchObject([{ data: { result: { ok: true, value: { n: 2 } } } }]);
 });
 
 test('a pool whose members have all ended: watchers learn it with the last, messages are dead letters', async () => {
