@@ -48,7 +48,7 @@ test('a score counts for two minutes of traffic, before and after it', () => {
   const recall = newRecall(10);
   const keys = keysOf(recall, 'flood', B);
   const opinion = { engine: 'rules', score: 0.9, confidence: 1, reasons: [] } as const;
-  remember(recall, keys, opinion, [], A, 1_000_000);
+  remember(recall, keys, opinion, {} as never, A, 1_000_000);
   const scores = [-121, -120, 120, 121].map(
     (afterS) => recalled(recall, 'rules', keys, 1_000_000 + afterS * 1000, 1)?.score,
   );
