@@ -78,9 +78,10 @@ const wantedOf = (options: Options): Wanted | string => {
   return { wish, max, forMs: time?.value ?? Number.POSITIVE_INFINITY };
 };
 
+/** What is shown in place of a sender. A message without one is from the program or the network; such an answer is a failure or a result. */
 const SOURCE: { readonly [cause in Shown['cause']]: string } = {
-  message: '',
-  answer: '',
+  message: '(outside)',
+  answer: '(runtime)',
   timer: '(timer)',
   io: '(io)',
   own: '(own)',
@@ -88,7 +89,7 @@ const SOURCE: { readonly [cause in Shown['cause']]: string } = {
   record: '(record)',
 };
 
-const lineOf = (one: Shown): string => {
+export const lineOf = (one: Shown): string => {
   const time = new Date(one.atMs).toISOString().slice(11, 23);
   const from = one.from === '' ? SOURCE[one.cause] : one.from;
   const answer = one.cause === 'answer' ? ' (answer)' : '';
