@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { brokers, sasl, TEXT_LENGTH_MAX, tls } from '#runtime/bus/kafka/access.ts';
+import { brokers, protocolText, sasl, tls } from '#runtime/bus/kafka/access.ts';
 
 const MIB = 1 << 20;
 const HOUR_MS = 3_600_000;
@@ -67,10 +67,8 @@ const kafka = z
   .strictObject({
     driver: z.literal('kafka').describe('The implementation of the bus'),
     brokers,
-    clientId: z
-      .string()
+    clientId: protocolText
       .min(1)
-      .max(TEXT_LENGTH_MAX)
       .default('cybermesh')
       .describe("Client id, which appears in the brokers' logs"),
     tls: tls.optional(),
@@ -80,10 +78,8 @@ const kafka = z
       .describe(
         'Missing topics are created with these settings; without them, a missing topic fails the start',
       ),
-    groupPrefix: z
-      .string()
+    groupPrefix: protocolText
       .regex(/^[\w.-]*$/, 'letters, digits and ._-')
-      .max(TEXT_LENGTH_MAX)
       .default('cybermesh-')
       .describe(
         "Prefix of the consumer groups' names; use a different one for each chain on a Kafka cluster",

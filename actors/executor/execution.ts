@@ -7,7 +7,7 @@ import { hex } from '#proto/bytes.ts';
 import { type Block, encodeBlock } from '#proto/consensus/block.ts';
 import { isReadBack, type PolicyWrite, type Receipt } from '#proto/consensus/committed.ts';
 import { blockHash, HEADER_VERSION, type Header } from '#proto/consensus/header.ts';
-import { type HashHex } from '#proto/consensus/shape.ts';
+import type { HashHex } from '#proto/consensus/shape.ts';
 import { payloadBytesOf, type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
 import { listRoot } from '#proto/merkle-list.ts';
 import { rootOf, update } from '#proto/merkle-tree.ts';

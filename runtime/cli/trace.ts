@@ -78,7 +78,7 @@ const wantedOf = (options: Options): Wanted | string => {
   return { wish, max, forMs: time?.value ?? Number.POSITIVE_INFINITY };
 };
 
-/** What is shown in place of a sender. A message without one is from the program or the network; such an answer is a failure or a result. */
+/** Stands in for a missing sender. The program and the network send such messages, and the runtime such answers, as a timeout. */
 const SOURCE: { readonly [cause in Shown['cause']]: string } = {
   message: '(outside)',
   answer: '(runtime)',

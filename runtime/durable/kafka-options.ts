@@ -1,6 +1,6 @@
 /** Validates a program's `kafka` option. Otherwise a mistake would look like unreachable brokers, or silently disable TLS. */
 import { z } from 'zod';
-import { brokers, sasl, TEXT_LENGTH_MAX } from '../bus/kafka/access.ts';
+import { brokers, protocolText, sasl } from '../bus/kafka/access.ts';
 
 const pem = z
   .string()
@@ -11,7 +11,7 @@ const count = z.int().min(1).optional();
 
 export const kafkaOptions = z.strictObject({
   brokers,
-  clientId: z.string().max(TEXT_LENGTH_MAX).optional(),
+  clientId: protocolText.optional(),
   tls: z
     .strictObject({ ca: pem, cert: pem, key: pem, servername: z.string().optional() })
     .optional(),

@@ -26,8 +26,12 @@ export const brokers = z
 export const TOPIC_NAME = /^(?!\.\.?$)[\w.-]{1,249}$/;
 export const TOPIC_NAME_RULE = 'letters, digits and ._-, at most 249, and not just . or ..';
 
-/** A text in Kafka's protocol has at most 32,767 bytes, and a character takes up to three. */
-export const TEXT_LENGTH_MAX = 10_000;
+const TEXT_BYTES_MAX = 32_767;
+
+/** A text that Kafka's protocol can carry. */
+export const protocolText = z
+  .string()
+  .refine((text) => Buffer.byteLength(text) <= TEXT_BYTES_MAX, `at most ${TEXT_BYTES_MAX} bytes`);
 
 export const tls = z
   .strictObject({
