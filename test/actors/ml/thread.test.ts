@@ -25,7 +25,7 @@ test('on a thread of its own the engine scores shared slabs as it does without t
   const system = await started();
   const worst = await system.until(() => system.fact('ensemble', 'worst'));
   expect(Number(worst)).toBeLessThan(1e-5);
-  expect(system.fact('ensemble', 'abstained')).toBe('0');
+  expect(await system.until(() => system.fact('ensemble', 'abstained'))).toBe('0');
   const { late } = await system.end();
   expect(late).toEqual([]);
 });
