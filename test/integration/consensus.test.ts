@@ -163,12 +163,15 @@ test('four validators over libp2p commit what one of them was given, and are the
   const genesis = await settled();
   submit('v2', 3);
   expect(await settled()).not.toBe(genesis);
-  // Without a view timer, only a heartbeat could still set anything off.
-  await until(async () => {
-    const all = await Promise.all(VALIDATORS.map(machineOf));
-    return all.every(({ timer, view }) => timer === null && view === all[0]!.view);
-  });
-  expect(await staysInView(VALIDATORS, 4)).toBe(true);
+  const isSilent = async (): Promise<boolean> => {
+    await until(async () => {
+      const all = await Promise.all(VALIDATORS.map(machineOf));
+      return all.every(({ timer, view }) => timer === null && view === all[0]!.view);
+    });
+    return staysInView(VALIDATORS, 4);
+  };
+  // An empty block needs no view timer, so the last one may still be under way when all timers have stopped.
+  expect((await isSilent()) || (await isSilent())).toBe(true);
 });
 
 test('validators meet over libp2p only: cut between them, commits stop, and go on when it heals', async () => {
