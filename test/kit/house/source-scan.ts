@@ -3,6 +3,8 @@ import { stripTypeScriptTypes } from 'node:module';
 
 export type Import = {
   readonly specifier: string;
+  /** The words between its braces. Undefined if it takes the whole module, as `*` and `import()` do. */
+  readonly names: readonly string[] | undefined;
   readonly typeOnly: boolean;
   readonly line: number;
 };
@@ -127,6 +129,7 @@ export const importsOf = once((text: string): readonly Import[] => {
     if (!isImport || (match[1] === 'export' && !/\bfrom\s*['"]/.test(match[0]))) continue;
     found.push({
       specifier: match[4]!,
+      names: /[*(]/.test(middle) ? undefined : (/\{.*\}/s.exec(middle)?.[0].match(/\w+/g) ?? []),
       typeOnly: /^\s*type\s/.test(middle),
       line: lineOf(text, match.index),
     });

@@ -1,26 +1,20 @@
 /** Finds exports that nothing uses. The linter takes every export as used, so dead code stays behind one. */
 import { resolveImport, type Source } from './rules.ts';
+import { importsOf } from './source-scan.ts';
 
-const STATIC = /^(?:import|export) (?:type )?(?:\w+, )?(\{[^}]*\}|\*(?: as \w+)?) from '([^']+)'/gm;
-const DYNAMIC = /\bimport\('([^']+)'\)/g;
 const DECLARED = /^export (?:const|class|type|(?:async )?function\*?) (\w+)/gm;
 const EVERYTHING = '*';
-
-const namesIn = (list: string): string[] =>
-  list.startsWith(EVERYTHING) ? [EVERYTHING] : (list.match(/\w+/g) ?? []);
 
 /** The names that are imported from each file. */
 const importedNames = (sources: readonly Source[]): ReadonlyMap<string, ReadonlySet<string>> => {
   const imported = new Map<string, Set<string>>();
   for (const { path, text } of sources) {
-    const note = (specifier: string, names: readonly string[]): void => {
+    for (const { specifier, names = [EVERYTHING] } of importsOf(text)) {
       const file = resolveImport(path, specifier) ?? specifier;
       const known = imported.get(file) ?? new Set();
       for (const name of names) known.add(name);
       imported.set(file, known);
-    };
-    for (const [, list, specifier] of text.matchAll(STATIC)) note(specifier!, namesIn(list!));
-    for (const [, specifier] of text.matchAll(DYNAMIC)) note(specifier!, [EVERYTHING]);
+    }
   }
   return imported;
 };
