@@ -22,6 +22,12 @@ const bodiesAll = (targets: Parameters<typeof claimsFor>[0], weightMax?: number)
     return bodiesOf(SITE, groupFor(direction), own, 1_000_000, weightMax);
   });
 };
+/** The flows that the objects treat otherwise than the policies and the failsafe ports ask. */
+const misjudged = (
+  objects: readonly Body[],
+  policies: Parameters<typeof isDenied>[0],
+  tried: readonly Parameters<typeof isDenied>[1][],
+) => tried.filter((one) => passes(objects, one) !== (!isDenied(policies, one) || isFailsafe(one)));
 const few = fc.array(flow, { minLength: 1, maxLength: 12 });
 const flows = fc.array(flow, { minLength: 1, maxLength: 40 });
 const targets = fc.array(target, { maxLength: 12 });
@@ -30,10 +36,7 @@ for (const weightMax of [1000, 12]) {
   test(`a flow passes exactly when no policy denies it, or it goes to a failsafe port (at most ${weightMax} exceptions an object)`, () => {
     fc.assert(
       fc.property(targets, flows, (policies, tried) => {
-        const objects = bodiesAll(policies, weightMax);
-        const isAllowed = (one: (typeof tried)[number]): boolean =>
-          !isDenied(policies, one) || isFailsafe(one);
-        expect(tried.filter((one) => passes(objects, one) !== isAllowed(one))).toEqual([]);
+        expect(misjudged(bodiesAll(policies, weightMax), policies, tried)).toEqual([]);
       }),
       { seed: SEED, numRuns: 80 },
     );
@@ -56,9 +59,7 @@ test('so it does if no object may be added, and the policies are spread over tho
         .map(({ metadata }) => metadata.name)
         .filter((name) => /-v[46]-/.test(name));
       expect(standing.map(({ name }) => name)).toEqual(expect.arrayContaining(shards));
-      const isAllowed = (one: (typeof tried)[number]) =>
-        !isDenied(policies, one) || isFailsafe(one);
-      expect(tried.filter((one) => passes(objects, one) !== isAllowed(one))).toEqual([]);
+      expect(misjudged(objects, policies, tried)).toEqual([]);
     }),
     { seed: SEED, numRuns: 60 },
   );
