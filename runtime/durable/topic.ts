@@ -16,7 +16,7 @@ import type { NewTopics } from '../bus/kafka/settings.ts';
 import { BEGINNING } from '../bus/protocol.ts';
 import { type BusRecord, firstOffsets } from '../bus/record.ts';
 import type { Self } from './core.ts';
-import type { Desk, Sent } from './io.ts';
+import type { Desk, Sent } from './desk.ts';
 import type { Brokers, KafkaOptions } from './keeping.ts';
 import type { Letter } from './letter.ts';
 import type { Arrived } from './store.ts';

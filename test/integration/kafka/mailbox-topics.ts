@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { address, delivery, type IoPort, u32 } from '#runtime/actor.ts';
 import { partitionOf } from '#runtime/bus/driver.ts';
 import type { Self } from '#runtime/durable/core.ts';
-import { openDesk } from '#runtime/durable/io.ts';
+import { openDesk } from '#runtime/durable/desk.ts';
 import { sealed } from '#runtime/durable/letter.ts';
 import { openTopic, written } from '#runtime/durable/topic.ts';
 import { until } from '#test/kit/actors/system.ts';

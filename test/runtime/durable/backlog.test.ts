@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Sent } from '#runtime/durable/io.ts';
+import type { Sent } from '#runtime/durable/desk.ts';
 import { writer } from '#runtime/durable/topic.ts';
 
 const driver = {

@@ -6,7 +6,7 @@ import { lockFile } from '#native/file-lock.ts';
 import { DatabaseSync } from '#native/sqlite.ts';
 import { address, delivery, oneOf, u32 } from '#runtime/actor.ts';
 import type { Self } from '#runtime/durable/core.ts';
-import { openDesk } from '#runtime/durable/io.ts';
+import { openDesk } from '#runtime/durable/desk.ts';
 import { LETTERS_FILE } from '#runtime/durable/keeping.ts';
 import { LAYOUTS_MAX } from '#runtime/durable/layouts.ts';
 import { sealed } from '#runtime/durable/letter.ts';

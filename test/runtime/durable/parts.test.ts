@@ -15,7 +15,7 @@ import {
   u32,
 } from '#runtime/actor.ts';
 import type { Self } from '#runtime/durable/core.ts';
-import { inFlight, openDesk, type Sent } from '#runtime/durable/io.ts';
+import { inFlight, openDesk, type Sent } from '#runtime/durable/desk.ts';
 import { openerOf, sealed } from '#runtime/durable/letter.ts';
 import { openLetters } from '#runtime/durable/store.ts';
 import { bundleOf, lettersIn, newTopicOf, written } from '#runtime/durable/topic.ts';
