@@ -219,9 +219,16 @@ test('the scanner tells code from text, and a function from an if', () => {
     '}',
     'const l = (m: string) =>',
     '  m;',
+    "await import('after-a-template');",
   ].join('\n');
-  expect(importsOf(text).map((one) => one.specifier)).toEqual(['x', 'y', './d.ts', 'z']);
-  expect(importsOf(text).map((one) => one.typeOnly)).toEqual([false, true, false, false]);
+  expect(importsOf(text).map((one) => one.specifier)).toEqual([
+    'x',
+    'y',
+    './d.ts',
+    'z',
+    'after-a-template',
+  ]);
+  expect(importsOf(text).map((one) => one.typeOnly)).toEqual([false, true, false, false, false]);
   expect(functionsOf(text).map(({ line, lines }) => [line, lines])).toEqual([
     [7, 6],
     [13, 2],

@@ -69,8 +69,10 @@ export const codeOnly = once((text: string): string => {
     out += blank(text.slice(at, end));
     at = end;
   };
-  const template = (): void => {
-    let k = at + 1;
+  /** Passes over the text of a template up to its next `${` or its end. `opener` stands for the character before that text. */
+  const template = (opener: string): void => {
+    out += opener;
+    let k = ++at;
     while (k < text.length && text[k] !== '`' && !(text[k] === '$' && text[k + 1] === '{')) {
       k += text[k] === '\\' ? 2 : 1;
     }
@@ -93,12 +95,11 @@ export const codeOnly = once((text: string): string => {
       const end = text.indexOf('*/', at + 2);
       skip(end < 0 ? text.length : end + 2);
     } else if (letter === '"' || letter === "'") skip(endOfQuoted(text, at));
-    else if (letter === '`') template();
+    else if (letter === '`') template(' ');
     else if (letter === '/' && BEFORE_REGEX.test(out.slice(-40))) skip(endOfRegex(text, at));
     else if (letter === '}' && templates.at(-1) === 0) {
       templates.pop();
-      out += '}';
-      template();
+      template('}');
     } else {
       if (templates.length > 0 && letter === '{') templates[templates.length - 1]! += 1;
       if (templates.length > 0 && letter === '}') templates[templates.length - 1]! -= 1;
