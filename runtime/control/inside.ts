@@ -58,7 +58,7 @@ export type Outer = {
 const elsewhere = ({ place: { path, at } }: Member): RangeError =>
   new RangeError(`${path} runs on the node ${at}: give the command there`);
 
-/** Finds an actor by its path, or by the end of the path when no other actor matches. */
+/** Finds an actor by its path, or by the end of the path when no other actor matches. Actors on this node take precedence. */
 const memberOf = ({ members, census }: Population, name: string): Member => {
   const exact = members.find(({ place: { path } }) => path === name);
   const isNamed = ({ place }: Member): boolean =>
@@ -66,7 +66,9 @@ const memberOf = ({ members, census }: Population, name: string): Member => {
   const named = members.filter(isNamed);
   // The mailbox of a durable child has the child's name too.
   const keepers = new Set(named.map(({ place }) => place.keeper));
-  const found = named.filter(({ place }) => !keepers.has(place.path));
+  const actors = named.filter(({ place }) => !keepers.has(place.path));
+  const local = actors.filter(({ place }) => place.at === undefined);
+  const found = local.length > 0 ? local : actors;
   const member = exact ?? found[0];
   if (exact === undefined && found.length > 1) {
     throw new RangeError(`${name} could mean ${found.map((m) => m.place.path).join(', ')}`);

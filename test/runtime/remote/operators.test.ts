@@ -75,3 +75,13 @@ test('a call of the program rejects if its message is too large for another node
   await expect(home.ask(to('peer'), { kind: 'weigh', ...bulk })).rejects.toThrow(why);
   await expect(home.deliver(to('peer'), { kind: 'job', ...bulk })).rejects.toThrow(why);
 });
+
+test('a name that fits actors on both nodes means the one on the node that is asked', async () => {
+  const site = (name: string, at: string) => ({ name, at, children: [scriptedLine('probe')] });
+  const sites = [site('north', 'home'), site('south', 'away'), site('west', 'away')];
+  const { home, away } = await startPair({
+    children: [...sites, scriptedLine('far', { at: 'away' })],
+  });
+  expect((await home.inside.inspect('probe')).path).toBe('north.probe');
+  await expect(away.inside.inspect('probe')).rejects.toThrow(/mean south.probe, west.probe$/);
+});
