@@ -193,14 +193,18 @@ const expandChildren = (
   });
 };
 
+const isWithin = (part: Located, whole: Located | undefined): boolean =>
+  part.type === 'map'
+    ? [...part.entries.keys()].every((key) => isWithin(get(part, key)!, get(whole, key)))
+    : isDeepStrictEqual(plain(part), plain(whole));
+
 /** Warnings of settings that reach no line, and so are neither checked nor in force. */
 const unusedIn = (tree: Line, { root, used, templates }: Work): Problem[] => {
   const sections = ACTOR_SECTIONS.flatMap((name) => {
     const node = get(root, name);
     if (node?.type !== 'map' || node.entries.size === 0 || used.has(name)) return [];
-    // A YAML alias passes a section on as well.
-    const isCopy = ({ settings }: Line): boolean =>
-      isDeepStrictEqual(plain(get(settings, 'config')), plain(node));
+    // A YAML alias passes a section on as well, and `config show` repeats it in the line with the defaults filled in.
+    const isCopy = ({ settings }: Line): boolean => isWithin(node, get(settings, 'config'));
     const message = `has no effect: no line has config: $${name}`;
     return linesOf(tree).some(isCopy) ? [] : [{ at: node.at, path: name, message }];
   });

@@ -57,6 +57,20 @@ test('what config show prints is a topology file with the same meaning', async (
   expect(again.ok ? again.value.view : again.error.map(formatProblem)).toEqual(topology.view);
 });
 
+test('a section that config show has repeated in its line is warned of only once it is edited', async () => {
+  const topology = await loadTopology('config/local.yaml', { env: {} });
+  if (!topology.ok) throw new Error('config/local.yaml does not load');
+  const printed = stringify(effectiveDocument(topology.value), { aliasDuplicateObjects: false });
+  const warnings = async (text: string) => {
+    const again = await loadText('saved.yaml', text, { env: {} });
+    return (again.ok ? again.value.warnings() : again.error).map(formatProblem);
+  };
+  expect(await warnings(printed)).toEqual([]);
+  expect(await warnings(printed.replace('\napi:\n', '\napi:\n  port: 9442\n'))).toEqual([
+    expect.stringContaining('api: has no effect: no line has config: $api'),
+  ]);
+});
+
 test('secrets are masked wherever they are shown', async () => {
   const topology = await load({
     set: ['v1.main.config.password=hunter2', 'database.url=postgres://me:hunter2@db/x'],
