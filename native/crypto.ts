@@ -10,12 +10,11 @@ import {
 import {
   closeSync,
   existsSync,
-  fstatSync,
   fsyncSync,
   openSync,
-  readFileSync,
   readlinkSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
@@ -24,6 +23,7 @@ import type { Crypto, KeyPair, SignatureClaim } from '#proto/crypto.ts';
 import { MASK } from '#proto/secret-file.ts';
 import { diskFault, syncFolderOf } from './disk.ts';
 import { makeFolder } from './folders.ts';
+import { type NamedFile, readNamed, readWithMode } from './named-read.ts';
 
 /** The DER prefixes of the 32 raw bytes of an Ed25519 key (RFC 8410). */
 const SPKI_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
@@ -136,26 +136,19 @@ const keyPairOf = (privateKey: KeyObject): KeyPair => {
 export const readPrivateKey = (path: string): KeyPair => keyPairOf(readKeyObject(path));
 
 const readKeyObject = (path: string): KeyObject => {
-  let pem: string;
-  let mode: number;
+  let file: NamedFile;
   try {
-    const file = openSync(path, 'r');
-    try {
-      mode = fstatSync(file).mode & 0o777;
-      pem = readFileSync(file, 'utf8');
-    } finally {
-      closeSync(file);
-    }
+    file = readWithMode(path);
   } catch (cause) {
     throw new KeyFileError('unreadable', path, inWords(errorCode(cause)));
   }
-  if ((mode & 0o077) !== 0) {
-    const text = mode.toString(8).padStart(4, '0');
+  if ((file.mode & 0o077) !== 0) {
+    const text = file.mode.toString(8).padStart(4, '0');
     throw new KeyFileError('too-open', path, `mode ${text} lets others read it; chmod 0600`);
   }
   let key: KeyObject;
   try {
-    key = createPrivateKey(pem);
+    key = createPrivateKey(file.bytes);
   } catch {
     throw new KeyFileError('not-ed25519', path, 'no PKCS#8 PEM private key');
   }
@@ -190,10 +183,13 @@ export const writeKeyPair = (path: string): KeyPair => {
 
 const publicPathOf = (path: string): string => path.replace(/(?:\.pem)?$/, '.pub.pem');
 
-/** After a power failure a new file may have its size but not its content, which then reads as zeros. */
+/**
+ * After a power failure a new file may have its size but not its content, which then reads as zeros. A device such as /dev/null
+ * is empty too, and must not be deleted.
+ */
 const isBlank = (path: string): boolean => {
   try {
-    return readFileSync(path).every((byte) => byte === 0);
+    return statSync(path).isFile() && readNamed(path).every((byte) => byte === 0);
   } catch {
     return false; // Reading the key reports why.
   }

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import {
   defaultParameters,
   type Genesis,
@@ -7,6 +6,7 @@ import {
   pinnedGenesis,
 } from '#proto/genesis.ts';
 import { crypto } from './crypto.ts';
+import { readNamed } from './named-read.ts';
 
 type Pinned = { readonly file: string; readonly sha256: string };
 
@@ -14,7 +14,7 @@ type Pinned = { readonly file: string; readonly sha256: string };
 export const readGenesis = (pinned: Pinned): Genesis => {
   let bytes: Uint8Array;
   try {
-    bytes = readFileSync(pinned.file);
+    bytes = readNamed(pinned.file);
   } catch (cause) {
     throw new Error(`genesis file ${pinned.file} cannot be read`, { cause });
   }
@@ -27,7 +27,7 @@ export const readGenesis = (pinned: Pinned): Genesis => {
 export const pinFault = ({ file, sha256 }: Pinned): string | undefined => {
   let bytes: Uint8Array;
   try {
-    bytes = readFileSync(file);
+    bytes = readNamed(file);
   } catch {
     return undefined; // Whoever needs the genesis reports that.
   }
@@ -39,7 +39,7 @@ export const pinFault = ({ file, sha256 }: Pinned): string | undefined => {
 /** For checks of a topology: the parameters in the file, or those of the genesis that the first start will make. */
 export const expectedParameters = (file: string): GenesisParameters => {
   try {
-    const genesis = parseGenesis(readFileSync(file));
+    const genesis = parseGenesis(readNamed(file));
     return genesis.ok ? genesis.value.parameters : defaultParameters;
   } catch {
     return defaultParameters; // There is no file yet. If one was named and is missing, `start` reports it.

@@ -2,13 +2,14 @@
  * Connection settings for PostgreSQL and CockroachDB, and the cause and remedy for each of their errors. No text from here contains
  * a password.
  */
-import { readFileSync } from 'node:fs';
+
 import { inspect } from 'node:util';
 import type pg from 'pg';
 import { cannotBeRead } from '#proto/secret-file.ts';
 import { textOf } from '#proto/text.ts';
 import { neverEmpty, trustIn } from './authorities.ts';
 import { CERTIFICATE_REMEDIES, isOfOwnKey, KEY_PAIR_RULE } from './certificate-faults.ts';
+import { readNamed } from './named-read.ts';
 
 export type ServerPlace = {
   /** postgres://user@host:port/database?sslmode=verify-full&sslrootcert=/path */
@@ -17,10 +18,10 @@ export type ServerPlace = {
   readonly passwordFile?: string | undefined;
 };
 
-/** Returns the first line of the file. An error has the code of readFileSync. */
+/** Returns the first line of the file. An error has the code of the failed read. */
 export const passwordIn = (file: string): string => {
   try {
-    return textOf(readFileSync(file)).split('\n', 1)[0]!;
+    return textOf(readNamed(file)).split('\n', 1)[0]!;
   } catch (fault) {
     const { code } = fault as NodeJS.ErrnoException;
     throw Object.assign(new Error(`the password file ${cannotBeRead(file, fault)}`), { code });

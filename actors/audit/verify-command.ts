@@ -1,7 +1,9 @@
 /** `audit verify`: whether somebody has tampered with the log, without a node. */
-import { existsSync, readFileSync } from 'node:fs';
+
+import { existsSync } from 'node:fs';
 import { denialOf } from '#native/access.ts';
 import { crypto } from '#native/crypto.ts';
+import { readNamed } from '#native/named-read.ts';
 import { parseGenesis } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { roleBook } from '#proto/roles.ts';
@@ -26,7 +28,7 @@ const keysIn = (usual: string, given: string | undefined): Result<Keys | undefin
   const file = given ?? usual;
   if (given === undefined && !existsSync(file)) return ok(undefined);
   try {
-    const genesis = parseGenesis(readFileSync(file));
+    const genesis = parseGenesis(readNamed(file));
     return genesis.ok ? ok(roleBook(genesis.value).roles) : err(`${file}: ${genesis.error}`);
   } catch (fault) {
     return err(denialOf(fault) ?? `${file} cannot be read: ${(fault as Error).message}`);

@@ -1,7 +1,7 @@
 /** A model on disk, checked against its manifest before it may score anything. */
+import { readNamed } from '#native/named-read.ts';
 import './privacy.ts';
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InferenceSession, Tensor } from 'onnxruntime-node';
@@ -34,7 +34,7 @@ const refuse = (folder: string, why: string): never => {
 
 const read = (folder: string, file: string): Buffer => {
   try {
-    return readFileSync(join(folder, file));
+    return readNamed(join(folder, file));
   } catch (cause) {
     return refuse(folder, `cannot read ${file}: ${cause instanceof Error ? cause.message : cause}`);
   }

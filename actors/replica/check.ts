@@ -1,7 +1,7 @@
 /** Checks the addresses and timeouts, and reports the size of the quorum, before the start. */
 
-import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { readNamed } from '#native/named-read.ts';
 import { quorum } from '#proto/consensus/quorum.ts';
 import { parseGenesis } from '#proto/genesis.ts';
 import { PORT_MAX } from '#proto/ip.ts';
@@ -62,7 +62,7 @@ export const warn: TopologyWarn = (topology) =>
 const votesOf = (topology: TopologyView): number | undefined => {
   const { create, file } = topology.genesis;
   try {
-    const genesis = parseGenesis(readFileSync(file));
+    const genesis = parseGenesis(readNamed(file));
     if (!genesis.ok) return undefined; // `start` reports the error.
     return genesis.value.validators.reduce((sum, { weight }) => sum + weight, 0);
   } catch {

@@ -1,7 +1,9 @@
 /** `keygen`, `genesis`, `verify` and `cluster`; and what `start` prepares for a validator. */
-import { readFileSync, writeFileSync } from 'node:fs';
+
+import { writeFileSync } from 'node:fs';
 import { crypto, readPrivateKey, writeKeyPair } from '#native/crypto.ts';
 import { syncFolderOf } from '#native/disk.ts';
+import { readNamed } from '#native/named-read.ts';
 import { hex } from '#proto/bytes.ts';
 import { provenPolicy, verifyCommitProof } from '#proto/commit-proof.ts';
 import {
@@ -179,7 +181,7 @@ it has to have that configuration hash.`,
     }
     let bytes: Uint8Array;
     try {
-      bytes = new Uint8Array(readFileSync(positionals[0]!));
+      bytes = new Uint8Array(readNamed(positionals[0]!));
     } catch (error) {
       return failure(io, `policy file ${positionals[0]}: ${textOf(error)}`);
     }

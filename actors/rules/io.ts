@@ -1,8 +1,10 @@
 /** Reads the rule file at the start and then polls it, because a file watch misses changes by some editors and mounts. */
-import { readFile } from 'node:fs/promises';
+
+import { constants, readFile } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { crypto } from '#native/crypto.ts';
+import { readNamed } from '#native/named-read.ts';
 import { hex } from '#proto/bytes.ts';
 import { textOf } from '#proto/text.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
@@ -10,6 +12,9 @@ import type { RulesConfig } from './config.ts';
 import type { Self } from './core.ts';
 
 type Commands = Record<never, never>;
+
+/** A named pipe without a writer would otherwise hold a thread of Node's pool for good. */
+const AT_ONCE = { flag: constants.O_RDONLY | constants.O_NONBLOCK };
 
 export const pathOf = (file: string): string =>
   isAbsolute(file) ? file : fileURLToPath(new URL(`../../config/${file}`, import.meta.url));
@@ -29,7 +34,7 @@ export const lookerAt = (
   let complained = false;
   return async (): Promise<void> => {
     try {
-      const bytes = await readFile(path);
+      const bytes = before === undefined ? readNamed(path) : await readFile(path, AT_ONCE);
       const isSteady = before === undefined || bytes.equals(before);
       before = bytes;
       if (isSteady && (delivered === undefined || !bytes.equals(delivered))) {

@@ -1,6 +1,7 @@
 /** Scores a window again, from its record in the evidence of a detection. */
-import { readFileSync } from 'node:fs';
+
 import { crypto } from '#native/crypto.ts';
+import { readNamed } from '#native/named-read.ts';
 import { hex } from '#proto/bytes.ts';
 import { recordsOf, WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
 import { homeNetworksOf, withHome } from '#proto/home-networks.ts';
@@ -63,7 +64,7 @@ export const judgeAgain = (
   const path = pathOf(file);
   let bytes: Uint8Array;
   try {
-    bytes = readFileSync(path);
+    bytes = readNamed(path);
   } catch (fault) {
     return err(`the rule file cannot be read: ${(fault as Error).message}`);
   }

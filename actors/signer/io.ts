@@ -2,9 +2,10 @@
  * The signer's key, its outbox and its ledger. Requests that arrive together are written in one
  * transaction and answered when it is on disk.
  */
-import { readFileSync } from 'node:fs';
+
 import { join } from 'node:path';
 import { crypto, readPrivateKey } from '#native/crypto.ts';
+import { readNamed } from '#native/named-read.ts';
 import { textOf } from '#proto/text.ts';
 import { messageId } from '#proto/wire/ai-signature.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
@@ -100,7 +101,7 @@ const begun = (store: SignerStore): number => {
 /** Reads this one number without the schema of the genesis, whose library would slow the start of the thread. */
 const skewOf = ({ node }: IoPort<Self>): number | undefined => {
   try {
-    const { blockTimeSkewMs } = JSON.parse(textOf(readFileSync(node.genesis.file))).parameters;
+    const { blockTimeSkewMs } = JSON.parse(textOf(readNamed(node.genesis.file))).parameters;
     return typeof blockTimeSkewMs === 'number' ? blockTimeSkewMs : undefined;
   } catch {
     return undefined; // A signer needs no genesis. Without one, it goes by its setting alone.

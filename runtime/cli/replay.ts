@@ -1,8 +1,10 @@
 /** `replay`: reproduces the exception of a crash report, or has the deciding actor recompute a decision. */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+
+import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect, parseArgs } from 'node:util';
+import { readNamed } from '#native/named-read.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Actor } from '#runtime/actor.ts';
 import { decodeValue } from '#runtime/flight/encode.ts';
@@ -29,7 +31,7 @@ const FILE_BYTES_MAX = 4 * REPORT_BYTES_MAX;
 const read = (file: string): Result<CrashReport, string> => {
   try {
     if (statSync(file).size > FILE_BYTES_MAX) return err(`${file} is too long for a crash report`);
-    return ok(parseReport(readFileSync(file, 'utf8')));
+    return ok(parseReport(readNamed(file).toString()));
   } catch (fault) {
     const { code, message } = fault as NodeJS.ErrnoException;
     return err(`${file}: ${code === 'ENOENT' ? 'there is no such file' : message}`);

@@ -5,7 +5,7 @@
  * failure is logged once, and again when it is over.
  */
 
-import { readFileSync } from 'node:fs';
+import { readNamed } from '#native/named-read.ts';
 import { cannotBeRead } from '#proto/secret-file.ts';
 import { textOf } from '#proto/text.ts';
 import type { MetricsSnapshot } from '../metrics/numbers.ts';
@@ -47,7 +47,7 @@ export const readHeaders = (file: string | undefined): { readonly [name: string]
   if (file === undefined) return {};
   let lines: readonly string[];
   try {
-    lines = textOf(readFileSync(file)).split('\n');
+    lines = textOf(readNamed(file)).split('\n');
   } catch (fault) {
     throw new Error(`node.otlp.headersFile ${cannotBeRead(file, fault)}`);
   }

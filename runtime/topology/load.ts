@@ -3,9 +3,9 @@
  * file.
  */
 
-import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { z } from 'zod';
+import { readNamed } from '#native/named-read.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { textOf } from '#proto/text.ts';
 import { membersOf } from '#runtime/pool-spec.ts';
@@ -262,7 +262,7 @@ export const loadTopology = async (
   // This fails if the working folder has been removed, which is no fault of the file.
   const absolute = path.resolve(options.cwd ?? process.cwd(), file);
   try {
-    return await loadText(file, textOf(readFileSync(absolute)), options);
+    return await loadText(file, textOf(readNamed(absolute)), options);
   } catch (fault) {
     const code = (fault as NodeJS.ErrnoException).code;
     if (code === undefined) throw fault;

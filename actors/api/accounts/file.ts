@@ -1,10 +1,12 @@
 /** The accounts file, with users and tokens. It stores only hashes of passwords and tokens. */
-import { closeSync, fstatSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
+
+import { closeSync, openSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
 import { syncFolderOf, writeWhole } from '#native/disk.ts';
 import { fileStamp, whenChanged } from '#native/file-stamp.ts';
 import { makeFolder } from '#native/folders.ts';
+import { readWithMode } from '#native/named-read.ts';
 import { ROLES } from './identity.ts';
 import { KEPT_PASSWORD } from './passwords.ts';
 
@@ -51,15 +53,9 @@ export const readAccounts = (file: string): Accounts => {
     new Error(`the accounts in ${file} ${why}`, options);
   let text: string;
   try {
-    const handle = openSync(file, 'r');
-    try {
-      if ((fstatSync(handle).mode & OTHERS) !== 0) {
-        throw fault('can be read by others than their owner (chmod 600)');
-      }
-      text = readFileSync(handle, 'utf8');
-    } finally {
-      closeSync(handle);
-    }
+    const { bytes, mode } = readWithMode(file);
+    if ((mode & OTHERS) !== 0) throw fault('can be read by others than their owner (chmod 600)');
+    text = bytes.toString();
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     if (code === undefined) throw cause;

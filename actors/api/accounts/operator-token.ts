@@ -2,8 +2,9 @@
  * Authorises changes by the operator's token. A web page cannot make them: it knows no token, browsers send none automatically, and
  * a request with one needs a CORS preflight, which this server refuses.
  */
+
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
+import { type NamedFile, readWithMode } from '#native/named-read.ts';
 import { cannotBeRead, shownFile } from '#proto/secret-file.ts';
 import { textOf } from '#proto/text.ts';
 import { type Problem, problem } from '../http/problem.ts';
@@ -24,21 +25,15 @@ export const readToken = (file: string): string => {
     `make one with: (umask 077; openssl rand -hex 32 > ${name})`;
   const fault = (why: string): Error =>
     new Error(`operatorTokenFile ${file} ${why}; ${remedy(file)}`);
-  let text: string;
-  let mode: number;
+  let read: NamedFile;
   try {
-    const handle = openSync(file, 'r');
-    try {
-      mode = fstatSync(handle).mode;
-      text = textOf(readFileSync(handle)).trim();
-    } finally {
-      closeSync(handle);
-    }
+    read = readWithMode(file);
   } catch (cause) {
     const name = shownFile(file) === file ? file : 'operator.token';
     throw new Error(`operatorTokenFile ${cannotBeRead(file, cause)}; ${remedy(name)}`);
   }
-  if ((mode & OTHERS) !== 0) throw fault('can be read by others than its owner (chmod 600)');
+  const text = textOf(read.bytes).trim();
+  if ((read.mode & OTHERS) !== 0) throw fault('can be read by others than its owner (chmod 600)');
   if (!TOKEN.test(text)) throw fault('holds no token of 32 to 512 printable characters');
   return text;
 };

@@ -1,10 +1,11 @@
 /** The certificate of the API, read again when its files have changed. */
+
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import type { Server } from 'node:https';
 import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
 import { fileStamp, whenChanged } from '#native/file-stamp.ts';
 import { keyPairFault } from '#native/key-pair.ts';
+import { readNamed } from '#native/named-read.ts';
 import type { TlsSettings } from '../config.ts';
 
 /** Older versions are insecure, and no current browser supports them. */
@@ -13,10 +14,10 @@ const VERSION_MIN = 'TLSv1.2';
 /** Throws an error that names the files and the remedy. */
 const readCertificate = (files: TlsSettings): SecureContextOptions => {
   try {
-    const given = { cert: readFileSync(files.cert), key: readFileSync(files.key) };
+    const given = { cert: readNamed(files.cert), key: readNamed(files.key) };
     const fault = keyPairFault(given.cert, given.key);
     if (fault !== undefined) throw new Error(fault);
-    const known = files.ca === undefined ? given : { ...given, ca: readFileSync(files.ca) };
+    const known = files.ca === undefined ? given : { ...given, ca: readNamed(files.ca) };
     createSecureContext(known);
     return { ...known, minVersion: VERSION_MIN };
   } catch (cause) {

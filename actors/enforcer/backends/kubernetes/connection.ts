@@ -2,8 +2,9 @@
  * Configures the official Kubernetes client with deadlines, a shared connection and retries, which it does not have by
  * default.
  */
+
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type {
   ApiException,
@@ -17,6 +18,7 @@ import type {
   ResponseContext,
 } from '@kubernetes/client-node';
 import { trustIn } from '#native/authorities.ts';
+import { readNamed } from '#native/named-read.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backend.ts';
 import { type ApiFault, answerFault, connectionFault, credentialsFault } from './faults.ts';
@@ -112,8 +114,10 @@ const loaded = (
     return ok(config);
   }
   try {
-    config.loadFromFile(kubeconfig);
-    const written = client.loadYaml<Users & Clusters>(readFileSync(kubeconfig, 'utf8'));
+    const text = readNamed(kubeconfig).toString();
+    config.loadFromString(text);
+    config.makePathsAbsolute(path.dirname(kubeconfig));
+    const written = client.loadYaml<Users & Clusters>(text);
     addTokenFiles(config, written, kubeconfig);
     informPrograms(config, written);
     placePrograms(config, kubeconfig);

@@ -1,7 +1,9 @@
 /** The program that a kubeconfig names for the token: what it is told, how it is ended, and why it has failed. */
+
 import type { ChildProcess } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import type { Cluster, KubeConfig } from '@kubernetes/client-node';
+import { readNamed } from '#native/named-read.ts';
 
 /** What the client drops from a kubeconfig's clusters when it loads them. */
 export type Clusters = {
@@ -23,7 +25,7 @@ const clusterInfo = (cluster: Cluster, { clusters }: Clusters): object => {
     server: cluster.server,
     'tls-server-name': cluster.tlsServerName,
     'insecure-skip-tls-verify': cluster.skipTLSVerify || undefined,
-    'certificate-authority-data': caFile ? readFileSync(caFile, 'base64') : caData,
+    'certificate-authority-data': caFile ? readNamed(caFile).toString('base64') : caData,
     'proxy-url': cluster.proxyUrl,
     'disable-compression': written?.['disable-compression'],
     config: written?.extensions?.find(({ name }) => name === EXTENSION)?.extension,
