@@ -40,6 +40,8 @@ export type Facts = {
   readonly isOpenUntold: boolean;
   /** The log shows no response, yet the client sent data, which requires one. So the sensor sees only one direction. */
   readonly isHalf: boolean;
+  /** The log shows no response, but the client has connected and closed, as in one direction of a short connection. */
+  readonly mayBeHalf: boolean;
   /**
    * The weight of the flow as a new conversation, 0..1. A server that stops ends thousands of connections at once, although they began
    * at different times.
@@ -116,6 +118,11 @@ const mayBeProbe = (at: (feature: number) => number): boolean =>
  */
 const isOfSynAck = (at: (feature: number) => number): boolean =>
   at(F.tot_fwd_pkts) === 0 || (at(F.tot_bwd_pkts) === 0 && at(F.ack_flag_cnt) > 0);
+
+/** A client needs three segments for that. Fewer that show the same flags have several of them set at once, as in a flood. */
+const isOpenedAndClosed = (at: (feature: number) => number): boolean =>
+  at(F.tot_fwd_pkts) >= 3 &&
+  Math.min(at(F.syn_flag_cnt), at(F.ack_flag_cnt), at(F.fin_flag_cnt)) > 0;
 
 /** The longest span over which floods are counted. */
 const RECENT_S = 10;
@@ -235,6 +242,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     isLogged,
     isOpenUntold: hidesOpenConnections(columns, row),
     isHalf,
+    mayBeHalf: isLogged && backward === 0 && isOpenedAndClosed(at),
     strays,
     mayGoOn: isTcp && !isExported && forward > 1,
     novelty,

@@ -167,9 +167,12 @@ const unaskedIn = (windows: Windows, columns: DataView, turn: Turn, facts: Facts
   if (facts.strays === 0) return 0;
   if (!facts.isExported && mayBePiece(windows)) return 0;
   // The last segments of a connection often arrive after the exporter has reported the rest.
-  if (!areKnownPeers(windows)) return facts.strays;
-  turn.attempt = false;
-  return 0;
+  if (areKnownPeers(windows)) {
+    turn.attempt = false;
+    return 0;
+  }
+  const weight = facts.mayBeHalf ? silenceWeight(windows.border, windows.segment, columns) : 1;
+  return facts.strays * weight;
 };
 
 const verdictOf = (
