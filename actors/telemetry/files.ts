@@ -82,7 +82,12 @@ export type Listing = {
 
 const only = (file: SourceFile): Listing => ({ files: [file], folders: [], faults: [] });
 
+/** Node decodes names as UTF-8 and replaces other bytes with U+FFFD, so the name no longer leads to the file. */
+const isUndecodable = (name: string): boolean => name.includes('\ufffd');
+const UNDECODABLE = 'has a name that is not UTF-8: rename it';
+
 const entryFault = (entry: Dirent, code: string): string => {
+  if (code === 'ENOENT' && isUndecodable(entry.name)) return UNDECODABLE;
   if (entry.isSymbolicLink() && (code === 'ENOENT' || code === 'ELOOP')) {
     return 'is a link that leads to no file';
   }
@@ -123,6 +128,7 @@ export const sourceFiles = (source: string): Result<Listing, string> => {
     return err(`the folder ${from} holds no file: put captures or flow tables into it`);
   } catch (error) {
     const code = codeOf(error);
+    if (code === 'ENOENT' && isUndecodable(from)) return err(`${from} ${UNDECODABLE}`);
     if (code === 'ENOENT') return err(`${from} does not exist: give the path of a file or folder`);
     if (code === 'EACCES')
       return err(`${from} cannot be read: give this user the right to read it`);

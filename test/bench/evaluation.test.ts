@@ -136,11 +136,14 @@ test('subfolders are judged, and what cannot be is named with its own fault', as
   });
   symlinkSync('nowhere', path.join(folder, 'gone.pcap'));
   symlinkSync('..', path.join(folder, 'a', 'up'));
+  const latin1 = Buffer.concat([Buffer.from(folder), Buffer.from('/büro.pcap', 'latin1')]);
+  writeFileSync(latin1, packetAt(0));
   const { files, notes } = await findings(folder);
   expect(files).toEqual(['a/b/benign__x.pcap', 'weird\u001b__x.pcap']);
   expect(notes).toEqual([
     expect.stringMatching(/few.csv is not a table of flows: .* columns are missing: \w+/),
     expect.stringMatching(/printed.pcap is not a capture but text/),
+    expect.stringMatching(/b\ufffdro.pcap has a name that is not UTF-8: rename it/),
     expect.stringMatching(/gone.pcap is a link that leads to no file/),
     expect.stringMatching(/up is a folder that is judged under another name/),
     expect.stringMatching(/^unknown class.*: "weird";/),

@@ -30,6 +30,12 @@ test('a source that is not there is found before the start, at its setting', () 
   ]);
 });
 
+test('a name that reached the program in another encoding is not called missing', () => {
+  const path = Buffer.from('/nowhere/büro.pcap', 'latin1').toString();
+  const [problem] = check(topology({ kind: 'pcap', path }));
+  expect(problem?.message).toBe(`${path} has a name that is not UTF-8: rename it`);
+});
+
 test('a log may come later, but a folder is none', () => {
   expect(check(topology({ kind: 'zeek', path: '/nowhere/conn.log' }))).toEqual([]);
   expect(check(topology({ kind: 'eve', path: '/' }))).toEqual([
