@@ -189,7 +189,8 @@ test('numbers that it refuses are reported, and no span counts as dropped for th
 test('an answer that is no answer of this protocol, or without end, is success by its status', async () => {
   const spans = [span(1)];
   await open(spans);
-  collector.answer(200, 'x'.repeat(1_000_000));
+  // The rejection would count if the whole answer were read.
+  collector.answer(200, '{"partialSuccess":{"rejectedSpans":1}}'.padStart(1_000_000));
   await until(() => exporter!.counts().exported === 1);
   spans.push(span(2));
   collector.answer(200, 'null');
