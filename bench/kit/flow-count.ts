@@ -51,7 +51,7 @@ export type Split = (typeof SPLITS)[number];
 
 export type FlowCount = {
   readonly frames: number;
-  /** Frames whose first layer above the link (and VLAN tags) is IP. */
+  /** Frames that carry an IP datagram. */
   readonly ip: number;
   /** TCP and UDP, as tshark counts them (its own rules of reuse, no timeout). */
   readonly conversations: number;
@@ -74,11 +74,11 @@ const BY_NAME: { readonly [name: string]: string } = {
   icmpv6: '58',
 };
 
-/** The datagram of a frame; undefined where it is not IP, or IP under MPLS labels (which are not read). */
+/** The datagram of a frame; undefined where it is not IP. */
 const packetOf = (row: Row): Packet | undefined => {
   const layers = row['frame.protocols'].split(':');
   const at = layers.findIndex((layer) => layer === 'ip' || layer === 'ipv6');
-  if (at === -1 || layers.slice(0, at).includes('mpls')) return undefined;
+  if (at === -1) return undefined;
   const six = layers[at] === 'ipv6';
   const upper = layers.slice(at + 1).find((layer) => !layer.startsWith('ipv6.')) ?? '';
   const next = six ? row['ipv6.nxt'] : row['ip.proto'];
