@@ -4,6 +4,9 @@ import { http, https, type Service, serve, USER, write } from './services.ts';
 import { SERVER, type Site } from './site.ts';
 import { madeUp, type Trial } from './trial.ts';
 
+/** hydra 9.4 sometimes completes its target and still fails, because its last worker did not finish. Without a server it completes none. */
+const HYDRA_FINISHED = /^1 of 1 target completed, 0 valid password found$/m;
+
 /** `line` is the command: `%h` is the server, `%w` a file of up to `wordsMax` random words. */
 const tool = (
   name: string,
@@ -22,7 +25,11 @@ const tool = (
       const list = writeWords(site, wordsMax);
       const host = site.host(site.rng.pick(['inside', 'outside']));
       const words = rest.map((word) => word.replace('%h', SERVER).replace('%w', list));
-      return () => host.succeed([program, ...words]);
+      return async () => {
+        const { code, stdout, stderr } = await host.run([program, ...words]);
+        if (code !== 0 && !HYDRA_FINISHED.test(stdout))
+          throw new Error(`${program} ended with ${code}: ${stdout}${stderr}`);
+      };
     },
   };
 };

@@ -1,4 +1,6 @@
 /** Repeated logins by each service's standard client, with wrong passwords or the right one. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { programOf } from '#test/kit/machine/programs.ts';
 import * as services from './services.ts';
 import { PASSWORD, type Service, serve, USER, write } from './services.ts';
@@ -28,10 +30,12 @@ const ssh: Login['call'] = (password, port, site) => {
   const place = ['-p', `${port}`, SERVER, 'true'];
   if (password === PASSWORD) return { words: ['ssh', ...BY_KEY, '-l', 'root', ...place] };
   const prompts = `-oNumberOfPasswordPrompts=${1 + (password.length % 3)}`;
-  const asked = write(site, `ask-${password}`, `#!/bin/sh\necho ${password}\n`, 0o755);
+  const asked = join(site.folder, 'askpass');
+  // The kernel refuses to write a program that another client is just starting.
+  if (!existsSync(asked)) write(site, 'askpass', '#!/bin/sh\necho "$ANSWER"\n', 0o755);
   return {
     words: ['ssh', ...SSH, '-oPreferredAuthentications=password', prompts, '-l', 'admin', ...place],
-    variables: { SSH_ASKPASS: asked, SSH_ASKPASS_REQUIRE: 'force' },
+    variables: { SSH_ASKPASS: asked, SSH_ASKPASS_REQUIRE: 'force', ANSWER: password },
   };
 };
 
