@@ -9,11 +9,12 @@ export const WEB_PORTS: ReadonlySet<number> = new Set([
 export const TLS_WEB_PORTS: ReadonlySet<number> = new Set([443, 8443]);
 
 /**
- * Ports where TLS carries something other than HTTP: mail, DNS, MQTT, AMQP, Kafka and TURN, and then SQL Server, MySQL, PostgreSQL,
- * Redis, PgBouncer, Cassandra and MongoDB.
+ * Ports where TLS carries something other than HTTP: mail, DNS, MQTT, AMQP, Kafka and TURN, then LDAP, and then SQL Server, MySQL,
+ * PostgreSQL, Redis, PgBouncer, Cassandra and MongoDB.
  */
 export const NON_WEB_PORTS: ReadonlySet<number> = new Set([
   ...[25, 110, 143, 465, 587, 993, 995, 853, 8883, 5671, 9092, 9093, 9094, 5349],
+  ...[389, 636, 3268, 3269],
   ...[1433, 3306, 5432, 6379, 6380, 6432, 9042, 27017],
 ]);
 
