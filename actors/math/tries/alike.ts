@@ -47,6 +47,9 @@ const DOWN_DIFFERS_MAX = 16;
 const UP_DIFFERS_MAX = 64;
 const ALIKE_SHARE_MIN = 0.9;
 const LENGTHS_MIN = 4;
+/** SMTP sends credentials in Base64, which gives three neighbouring lengths of a password the same size. */
+const SUBMISSION_LENGTHS_MIN = 3;
+const SUBMISSION = 587;
 
 /**
  * Ports on which people log in for long sessions: mailboxes, files, directories, remote desktops, and router and server management.
@@ -168,7 +171,8 @@ export const repeat = (
   settleAt(kept, key);
   if (alike < sessionsMin || alike < ALIKE_SHARE_MIN * (alike + others)) return undefined;
   if (isByClock(series)) return undefined;
-  if (!isLogin && lengths.length < LENGTHS_MIN) return undefined;
+  const lengthsMin = toPort === SUBMISSION ? SUBMISSION_LENGTHS_MIN : LENGTHS_MIN;
+  if (!isLogin && lengths.length < lengthsMin) return undefined;
   if (!isLogin && busyS < BUSY_SHARE_MIN * (contact.endedS - sinceS)) return undefined;
   if ((MAIL.has(toPort) || UPGRADED.has(toPort)) && slow < alike / 2) return undefined;
   if (showsDismissals(contact) && dismissed < DISMISSED_SHARE_MIN * alike) return undefined;

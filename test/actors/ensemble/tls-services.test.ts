@@ -35,9 +35,9 @@ const afterQuit: Ending = (line) => {
   line.close('server');
 };
 
-/** One short session after another, whose requests differ in length. Session tickets vary the responses by up to `ticketBytes`. */
+/** One short session after another, whose requests have one of `lengths` sizes. Session tickets vary the responses by up to `ticketBytes`. */
 const logins =
-  (port: number, end: Ending, ticketBytes = 0) =>
+  (port: number, end: Ending, ticketBytes = 0, lengths = 7) =>
   (scene: Scene): void => {
     for (let k = 0; k < 110; k += 1) {
       const ends = { client, server: scene.inside(2), port, clientPort: 40_000 + k };
@@ -45,7 +45,7 @@ const logins =
       line.open();
       line.say('client', 300, HELLO);
       line.say('server', 1_200, HANDSHAKE);
-      line.say('client', 120 + (k % 7), DATA);
+      line.say('client', 120 + (k % lengths), DATA);
       line.say('server', 90 + (k % 2) * ticketBytes, DATA);
       end(line);
     }
@@ -57,6 +57,8 @@ test.each<[string, readonly string[], (scene: Scene) => void]>([
   ['a pool of 130 connections to PostgreSQL that fills at once', [], sessions(5432, 130, 8)],
   ['consumers that poll Kafka', [], sessions(9093, 8, 150)],
   ['calls through a TURN relay', [], sessions(5349, 30, 100)],
+  ['lookups in a directory', [], sessions(636, 8, 150)],
+  ['lookups in a global catalog', [], sessions(3269, 8, 150)],
   ['a pool at an unknown port', ['dos rate_limit'], sessions(7443, 30, 100)],
   ['an HTTPS flood from the port of PostgreSQL', ['dos rate_limit'], sessions(443, 1, 3_000, 5432)],
   ['a flood of handshakes at an MQTT broker', ['dos drop'], sessions(8883, 2_500, 0)],
@@ -66,6 +68,9 @@ test.each<[string, readonly string[], (scene: Scene) => void]>([
   ['guesses that an MQTT broker refuses', ['brute_force rate_limit'], logins(8883, byServer, 32)],
   ['one write to Redis in each connection', [], logins(6380, byClient)],
   ['guesses at a server that stays connected', ['brute_force rate_limit'], logins(7443, byClient)],
+  ['three kinds of requests at that server', [], logins(7443, byClient, 0, 3)],
+  ['guesses in Base64 at a mail server', ['brute_force rate_limit'], logins(587, afterQuit, 0, 3)],
+  ['a mail program with an outdated password', [], logins(587, afterQuit, 0, 1)],
 ])('%s leads to %j', async (_, expected, make) => {
   const views = { oneWay: false, v6: false };
   const scenario = { ...scenarioNamed('coffee-break'), views, make };
