@@ -171,6 +171,13 @@ const hasUncountedHandshake = (at: (feature: number) => number): boolean => {
   return forward > backward + 1 && at(F.totlen_fwd_pkts) > 0;
 };
 
+/** A table counts the flags of every packet, so repeated SYNs and their resets must not pass for a handshake. */
+const hasResetHandshake = (at: (feature: number) => number): boolean =>
+  at(F.tot_bwd_pkts) > 0 &&
+  at(F.tot_fwd_pkts) > 1 &&
+  at(F.rst_flag_cnt) === 1 &&
+  at(F.syn_flag_cnt) === 2;
+
 /** Health checks are empty, and so are floods of connections. This share shows that the server accepts, and leaves their number to decide. */
 const EMPTY_ENGAGED = 0.1;
 
@@ -212,10 +219,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const wentOn = isHalf || (isOneWay && begun && at(F.ack_flag_cnt) > 0);
   const isReset = at(F.rst_flag_cnt) > 0;
   const synAck = at(F.syn_flag_cnt) > 1;
-  // A table counts the flags of every packet, so repeated SYNs and their resets must not pass for a handshake.
-  const mayBeHandshake =
-    isExported ||
-    (backward > 0 && forward > 1 && at(F.rst_flag_cnt) === 1 && at(F.syn_flag_cnt) === 2);
+  const mayBeHandshake = isExported || hasResetHandshake(at);
   const isUncounted = !isExported && hasUncountedHandshake(at);
   // A health check resets the connection that it has just established.
   const isMade = complete || isUncounted || (synAck && at(F.ack_flag_cnt) > 1 && mayBeHandshake);
