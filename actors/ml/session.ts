@@ -1,10 +1,10 @@
 /** A model on disk, checked against its manifest before it may score anything. */
-import { readNamed } from '#native/named-read.ts';
 import './privacy.ts';
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InferenceSession, Tensor } from 'onnxruntime-node';
+import { readNamed } from '#native/named-read.ts';
 import { FEATURE_COUNT } from '#proto/features.ts';
 import { findModel, type Manifest, type ModelEntry, parseManifest } from './manifest.ts';
 
