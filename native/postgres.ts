@@ -122,7 +122,7 @@ const REMEDIES: Remedies = {
 };
 
 const REBUILD =
-  'its files are damaged: stop the node, and make it anew from the chain with `node runtime rebuild-sql <topology>`';
+  'its files are damaged: stop the node, and rebuild it from the chain with the command `rebuild-sql <topology>`';
 
 /** The codes of a missing file, of damaged data and of a damaged index. A server's files are its administrator's to repair. */
 const EMBEDDED_REMEDIES: Remedies = { '58P01': REBUILD, XX001: REBUILD, XX002: REBUILD };

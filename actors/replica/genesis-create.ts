@@ -24,6 +24,8 @@ import {
 } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { misconfigured, type Preparation, type Prepared } from '#runtime/cli/command.ts';
+import { invocation } from '#runtime/cli/invocation.ts';
+import { quoted } from '#runtime/cli/shell-words.ts';
 import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import type { ReplicaConfig } from './config.ts';
 
@@ -40,7 +42,7 @@ export const pinFile = (genesisFile: string): string => `${genesisFile}.sha256`;
 
 /** A lost pin can be made again from the genesis, so it needs no new chain. */
 export const pinRemedy = (genesisFile: string): string =>
-  `write into it the hash that "node runtime genesis ${genesisFile}" prints, if nobody has changed that file`;
+  `write into it the hash that "${invocation()} genesis ${quoted(genesisFile)}" prints, if nobody has changed that file`;
 
 /** A damaged pin must not be reported as a genesis that somebody has changed. */
 export const readPin = (genesisFile: string): Result<string, string> => {

@@ -3,6 +3,7 @@
 import cookie from '@fastify/cookie';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { IoPort } from '#runtime/actor.ts';
+import { invocation } from '#runtime/cli/invocation.ts';
 import type { AccountSettings, ApiConfig, OidcSettings } from '../config.ts';
 import type { Self } from '../core.ts';
 import { ProblemError } from '../http/conventions.ts';
@@ -160,9 +161,8 @@ export const openDoor = async (
   const place = accountsFile(port.node.dataDir, file);
   const { users } = readAccounts(place);
   if (users.length === 0 && oidc === undefined) {
-    port.log('warn', 'nobody can log in yet: add somebody with `node runtime users add`', {
-      place,
-    });
+    const command = `${invocation()} users add <name> <topology>`;
+    port.log('warn', `nobody can log in yet: add somebody with \`${command}\``, { place });
   }
   // Behind a proxy, local callers cannot be distinguished from remote ones.
   const isLocal = (request: FastifyRequest): boolean =>

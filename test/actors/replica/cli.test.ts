@@ -1,9 +1,10 @@
 /** What a user sees of keys, genesis and proofs on the command line, and what `start` prepares. */
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { commands, prepare } from '#actors/replica/cli.ts';
-import { readGenesisFile } from '#actors/replica/genesis-create.ts';
+import { pinRemedy, readGenesisFile } from '#actors/replica/genesis-create.ts';
 import { crypto } from '#native/crypto.ts';
 import { fromHex, hex } from '#proto/bytes.ts';
 import { configHash, encodeGenesis, parseGenesis } from '#proto/genesis.ts';
@@ -168,6 +169,17 @@ test('a first start that was killed while it made keys and genesis is taken up b
   expect(await prepare(view)).toMatchObject({
     error: expect.stringMatching(/genesis\.json\.sha256 holds no hash: restore it, or write/),
   });
+});
+
+test('the command that restores a pin works outside a checkout, and with a space in the path', async () => {
+  const view = viewOf(join(freshFolder(), 'my data'));
+  await prepare(view);
+  const before = process.cwd();
+  onTestFinished(() => process.chdir(before));
+  process.chdir(view.node.dataDir);
+  const [, command] = /"(.*)"/.exec(pinRemedy(view.genesis.file))!;
+  const pin = readFileSync(`${view.genesis.file}.sha256`, 'utf8').trim();
+  expect(execFileSync('sh', ['-c', command!], { encoding: 'utf8' })).toContain(pin);
 });
 
 test('a genesis that was lost is not made anew beside a validator that has run', async () => {

@@ -1,4 +1,5 @@
 /** Accounts under ordinary logins, password guessing and cross-site requests. */
+import { execFileSync } from 'node:child_process';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import path from 'node:path';
@@ -251,6 +252,20 @@ test('accounts are for their owner only, and a damaged file gives nobody access'
   await expect(openAccounts({ settings: { accounts: { file: '/dev/null/x' } } })).rejects.toThrow(
     /accounts in \/dev\/null\/x cannot be read \(ENOTDIR\)/,
   );
+});
+
+test('without users, the log suggests a command that works in the folder of the node', async () => {
+  const folder = temporaryFolder();
+  const before = process.cwd();
+  onTestFinished(() => {
+    process.chdir(before);
+    folder.remove();
+  });
+  process.chdir(folder.path);
+  const one = await host({ accounts: { file: path.join(folder.path, 'none.json') } });
+  const [, command] = /`(.*?) <name> <topology>`/.exec(JSON.stringify(one.log))!;
+  const help = execFileSync('sh', ['-c', `${command} --help`], { encoding: 'utf8' });
+  expect(help).toContain('Manages the API users');
 });
 
 test('one client cannot take the connections of others', async () => {
