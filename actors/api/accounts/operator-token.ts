@@ -7,6 +7,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { type NamedFile, readWithMode } from '#native/named-read.ts';
 import { cannotBeRead, shownFile } from '#proto/secret-file.ts';
 import { textOf } from '#proto/text.ts';
+import { quoted } from '#runtime/cli/shell-words.ts';
 import { type Problem, problem } from '../http/problem.ts';
 
 const TOKEN = /^[\x21-\x7e]{32,512}$/;
@@ -22,7 +23,7 @@ const digest = (text: string): Buffer => createHash('sha256').update(text).diges
 /** Throws an error that names the setting and the remedy, but never the token. */
 export const readToken = (file: string): string => {
   const remedy = (name: string): string =>
-    `make one with: (umask 077; openssl rand -hex 32 > ${name})`;
+    `make one with: (umask 077; openssl rand -hex 32 > ${quoted(name)})`;
   const fault = (why: string): Error =>
     new Error(`operatorTokenFile ${file} ${why}; ${remedy(file)}`);
   let read: NamedFile;

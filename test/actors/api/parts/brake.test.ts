@@ -1,4 +1,5 @@
 /** The brake over HTTP: who may use it, which requests are valid, and what the agent is told. */
+import { execFileSync } from 'node:child_process';
 import crypto from 'node:crypto';
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -176,6 +177,14 @@ test('a token file that is absent, open to others or holds no token ends the sta
   expect(() => readToken(file)).toThrow(/32 to 512/);
   write(`${TOKEN} ${TOKEN}`);
   expect(() => readToken(file)).toThrow(/32 to 512/);
+});
+
+test('the suggested command makes the token file, even with a space in its name', async () => {
+  const spaced = path.join(folder.path, 'my token');
+  const fault = await openHttp({ settings: { operatorTokenFile: spaced } }).catch(String);
+  const [, command] = /make one with: (.*)/.exec(fault as string)!;
+  execFileSync('sh', ['-c', command!]);
+  expect(readToken(spaced)).toMatch(/^[0-9a-f]{64}$/);
 });
 
 test('a new token counts at once, and with none nobody writes', async () => {
