@@ -5,8 +5,9 @@
 import { SIP } from '#proto/service-ports.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';
 import { E } from './conversation.ts';
-import { unmarkFailure } from './host.ts';
+import { type Host, unmarkFailure, unmarkPair } from './host.ts';
 import { find } from './host-table.ts';
+import { isUnheard } from './one-way.ts';
 import { hashOfPort } from './segment.ts';
 import { mix } from './sketch.ts';
 import type { Turn } from './turn.ts';
@@ -29,17 +30,40 @@ export const noteSignalling = ({ services, segment: p }: Windows, turn: Turn): v
 /** A scan for open RTP ports numbers its probes too, but leaves each port sooner. */
 const SETTLED_S = 2;
 
-/** Follows a datagram that continues an unanswered stream, and returns whether its receiver takes calls. */
-export const followCall = (
-  { services, sources, connections, segment: p }: Windows,
+/** Returns the sender if the current datagram is the first with which its stream has lasted that long. */
+const settledSender = (
+  { sources, connections, segment: p }: Windows,
   view: DataView,
   turn: Turn,
-): boolean => {
-  if (!areAcquainted(services, p.destinationHash, TAKES_CALLS, p.second)) return false;
+): Host | undefined => {
   const seconds = p.second - connections.words[turn.at + E.firstSecond]!;
-  if (seconds !== SETTLED_S || turn.idleSeconds !== 1) return true;
-  const sender = find(sources, p.sourceHash, view, p.sourceAt);
+  if (seconds !== SETTLED_S || turn.idleSeconds !== 1) return undefined;
+  return find(sources, p.sourceHash, view, p.sourceAt);
+};
+
+/** Follows a datagram that continues an unanswered stream, and returns whether its receiver takes calls. */
+export const followCall = (windows: Windows, view: DataView, turn: Turn): boolean => {
+  const { services, segment: p } = windows;
+  if (!areAcquainted(services, p.destinationHash, TAKES_CALLS, p.second)) return false;
+  const sender = settledSender(windows, view, turn);
   const port = hashOfPort(p.protocol, p.destinationPort);
   if (sender !== undefined) unmarkFailure(sender, p.destinationHash, port, false);
   return true;
+};
+
+/** A scanner repeats a probe at most a few times. */
+const STREAM_DATAGRAMS_MIN = 16;
+
+/**
+ * Follows an unanswered datagram. If the sensor sees only one direction, every call looks unanswered, and its setup may be invisible.
+ * The peer still counts, because other datagrams to it look failed too, and they would otherwise seem to go to fewer hosts.
+ */
+export const followUnheardCall = (windows: Windows, view: DataView, turn: Turn): void => {
+  const { border, connections, segment: p } = windows;
+  if (!isUnheard(border, p, view)) return;
+  const { weights } = connections;
+  if (weights[turn.at + E.unheard]! < STREAM_DATAGRAMS_MIN * weights[turn.at + E.lightest]!) return;
+  const sender = settledSender(windows, view, turn);
+  const port = hashOfPort(p.protocol, p.destinationPort);
+  if (sender !== undefined) unmarkPair(sender, p.destinationHash, port);
 };

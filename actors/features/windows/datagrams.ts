@@ -12,7 +12,7 @@ import {
   isOneHouse,
   RETRY_WEIGHT,
 } from './acquaintances.ts';
-import { CALL_WEIGHT, followCall } from './calls.ts';
+import { CALL_WEIGHT, followCall, followUnheardCall } from './calls.ts';
 import { E } from './conversation.ts';
 import { isMutual, noteCounterpart } from './counterparts.ts';
 import { C, plus } from './counters.ts';
@@ -130,6 +130,7 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
   const added = Math.min(weight, ofWalk) - withdrawn;
   weights[turn.at + E.lightest] = weight;
   weights[at] = before + added;
+  followUnheardCall(windows, view, turn);
   return added;
 };
 

@@ -351,6 +351,10 @@ export const unmarkFailure = (
   unmark(words, FAILED_TCP_PORTS, portHash, wordsAt);
 };
 
+/** Withdraws a failed datagram, but neither its peer nor its port. */
+export const unmarkPair = ({ words, wordsAt }: Host, peerHash: number, portHash: number): void =>
+  unmark(words, FAILED_PAIRS, pair(peerHash, portHash), wordsAt);
+
 /** A decaying count of recent packets. The stored one fades only when the host is active, so the time since then is applied here. */
 export const weightOf = ({ numbers, at, agedSecond }: Host, second: number): number =>
   numbers[at + WEIGHT]! * keptAfter(Math.max(0, second - agedSecond));

@@ -2,7 +2,7 @@
  * Detects that the sensor sees only one direction of the traffic with other networks, because a mirror port copies only one or
  * routing is asymmetric. TCP reveals it, since connections continue without their other half. All datagrams then look unanswered.
  */
-import { CLIENT_PORT_FROM, TCP, UDP } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, TCP, UDP, USER_PORT_FROM } from '#proto/ip.ts';
 import { isLocalAt } from '#proto/private-networks.ts';
 import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';
 import type { LoneTallies } from './lone-tallies.ts';
@@ -102,11 +102,15 @@ const mayHaveFailed = ({ halves, halfS }: Border, p: Segment, view: DataView): b
   p.second - halfS <= SILENT_MIN_S &&
   isLocalAt(p.home, view, p.sourceAt);
 
+/** Games and file sharing query hundreds of hosts at user ports. Only the responses would tell them from a scan. */
+const isQueryOfOwn = ({ isOneWay }: Border, p: Segment, view: DataView): boolean =>
+  isOneWay && p.destinationPort >= USER_PORT_FROM && isLocalAt(p.home, view, p.sourceAt);
+
 /** Whether the current datagram is an ordinary request or response whose counterpart the sensor may be unable to see. */
 export const isHalfOfOrdinary = (border: Border, p: Segment, view: DataView): boolean => {
   if (p.protocol !== UDP || p.payloadBytes === 0) return false;
   if (!mayBeOneWay(border, p.second) && !mayHaveFailed(border, p, view)) return false;
   if (!crosses(p, view)) return false;
   const isAnswer = p.sourcePort < CLIENT_PORT_FROM && p.destinationPort >= CLIENT_PORT_FROM;
-  return isAnswer || ASKED_BY_ALL.has(p.destinationPort);
+  return isAnswer || ASKED_BY_ALL.has(p.destinationPort) || isQueryOfOwn(border, p, view);
 };

@@ -31,6 +31,14 @@ const isReachedInTable = (view: DataView, row: number, vectors: Float32Array): b
   vectors[row * FEATURE_COUNT + F.totlen_bwd_pkts]! >
     PADDING_BYTES * vectors[row * FEATURE_COUNT + F.tot_bwd_pkts]!;
 
+/** If responses are not captured, a client that acknowledges one and sends data has reached its server. */
+const goesOnUnheard = (view: DataView, row: number, vectors: Float32Array): boolean =>
+  CLOSE_REASONS[get.closeReason(view, row)] !== 'row' &&
+  get.forwardPackets(view, row) === get.packets(view, row) &&
+  get.payloadBytes(view, row) > 0 &&
+  vectors[row * FEATURE_COUNT + F.ack_flag_cnt]! > 0 &&
+  flowHandshake(view, row) === 'syn';
+
 /** Returns the number of external networks that the host has probed without a response, if it reaches the limit. */
 export const seek = (
   strangers: Strangers,
@@ -44,7 +52,8 @@ export const seek = (
   if (protocol !== TCP && protocol !== UDP) return undefined;
   const ports = protocol === TCP ? PORTS : DATAGRAM_PORTS;
   if (!ports.has(get.destinationPort(view, row))) return undefined;
-  if (isReachedInTable(view, row, vectors) && goesOut(home, view, row)) {
+  const isReached = isReachedInTable(view, row, vectors) || goesOnUnheard(view, row, vectors);
+  if (isReached && goesOut(home, view, row)) {
     noteAudience(hosts, hex(address.destination(view, row)), hex(address.source(view, row)));
   }
   if (get.forwardPackets(view, row) !== get.packets(view, row)) return undefined;

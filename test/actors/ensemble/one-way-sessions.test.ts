@@ -1,0 +1,110 @@
+/** A sensor that sees one direction must not take a conversation that goes on for a failed attempt. */
+import { describe, expect, test } from 'vitest';
+import { serverList } from '#test/lab/applications.ts';
+import { branches } from '#test/lab/lookalikes.ts';
+import { type MirrorFault, mirrored } from '#test/lab/mirror-port.ts';
+import { recruiting } from '#test/lab/orders.ts';
+import { UDP } from '#test/lab/packet.ts';
+import { exchange } from '#test/lab/routines.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
+import type { Scene } from '#test/lab/scene.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+type Traffic = (scene: Scene, atUs: number) => void;
+
+/** Browsers come first, and show the sensor which directions it sees. */
+const threatsOf = async (traffic: Traffic, fault?: MirrorFault): Promise<string[]> => {
+  const make = (scene: Scene): void => {
+    const { beganUs, inside, outside } = scene;
+    for (let i = 0; i < 40; i += 1) {
+      const ends = { client: inside(100 + i), server: outside(), port: 443 };
+      exchange(scene, { ...ends, atUs: beganUs + i * 1e5 }, 20_000, 5_000);
+    }
+    traffic(scene, beganUs + 10e6);
+  };
+  const whole = { ...scenarioNamed('coffee-break'), make };
+  const scenario = fault === undefined ? whole : mirrored(whole, fault);
+  const { incidents } = await judgeVariant(scenario, 'development', 1, false);
+  return [...new Set(incidents.map(({ threat }) => threat))];
+};
+
+/** An external host turns to two new ports a second, and sends to each for five seconds. */
+const toManyPorts =
+  (perSecond: number): Traffic =>
+  ({ inside, outside, packets }, atUs) => {
+    const ends = { from: outside(), to: inside(16), protocol: UDP, payload: 172 };
+    for (let n = 0; n < 60; n += 1) {
+      const ports = { fromPort: 40_000 + 2 * n, toPort: 16_384 + 2 * n };
+      for (let i = 0; i < 5 * perSecond; i += 1) {
+        packets.push({ ...ends, ...ports, timeUs: atUs + n * 5e5 + (i * 1e6) / perSecond });
+      }
+    }
+  };
+
+/** WebRTC tries several ports of each of its peer's addresses, and then uses one. */
+const checkedCall: Traffic = ({ inside, outside, packets }, atUs) => {
+  const ends = { from: inside(70), fromPort: 50_000, protocol: UDP, payload: 172 };
+  const [first, second] = [outside(), outside()];
+  for (let n = 0; n < 24; n += 1) {
+    packets.push({
+      ...ends,
+      to: n % 2 ? first : second,
+      toPort: 41_000 + n,
+      timeUs: atUs + n * 2e4,
+    });
+  }
+  for (let i = 0; i < 500; i += 1) {
+    packets.push({ ...ends, to: first, toPort: 41_001, timeUs: atUs + 5e5 + i * 2e4 });
+  }
+};
+
+/** An internal host sends one datagram to each of 200 external ones. */
+const sweep =
+  (toPort: number, payload: number): Traffic =>
+  ({ inside, outside, packets }, atUs) => {
+    const ends = { from: inside(30), fromPort: 40_000, protocol: UDP, toPort, payload };
+    for (let n = 0; n < 200; n += 1)
+      packets.push({ ...ends, to: outside(), timeUs: atUs + n * 2e4 });
+  };
+
+describe('datagrams to many ports', () => {
+  test('are no scan at an inbound mirror if each port gets the stream of a call', async () => {
+    expect(await threatsOf(toManyPorts(50), 'in')).toEqual([]);
+  });
+
+  test('are no scan if the checks of a call go to two hosts, and its stream to one', async () => {
+    expect(await threatsOf(checkedCall, 'out')).toEqual([]);
+  });
+
+  test('are a scan at such a mirror if each probe is only repeated', async () => {
+    expect(await threatsOf(toManyPorts(2), 'in')).toEqual(['port_scan']);
+  });
+
+  test('are a scan at any rate if the sensor would see a response', async () => {
+    expect(await threatsOf(toManyPorts(50))).toContain('port_scan');
+  });
+});
+
+describe('at an outbound mirror', () => {
+  test('a game that queries its list of servers is no scanner', async () => {
+    expect(await threatsOf(serverList, 'out')).toEqual([]);
+    expect(await threatsOf(sweep(27_015, 25), 'out')).toEqual([]);
+  });
+
+  test('empty datagrams, and those to a system port, are still a scan', async () => {
+    expect(await threatsOf(sweep(27_015, 0), 'out')).toEqual(['port_scan']);
+    expect(await threatsOf(sweep(161, 40), 'out')).toEqual(['port_scan']);
+  });
+
+  test('SSH sessions with forty sites, and their later outage, are no worm', async () => {
+    expect(await threatsOf(branches, 'out')).toEqual([]);
+  });
+
+  test('a worm is still detected', async () => {
+    expect(await threatsOf(recruiting, 'out')).toContain('malware_c2');
+  });
+});
+
+test('with both directions, queries that no game server answers are a scan', async () => {
+  expect(await threatsOf(sweep(27_015, 25))).toEqual(['port_scan']);
+});
