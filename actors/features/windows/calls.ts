@@ -46,8 +46,8 @@ export const followCall = (windows: Windows, view: DataView, turn: Turn): boolea
   const { services, segment: p } = windows;
   if (!areAcquainted(services, p.destinationHash, TAKES_CALLS, p.second)) return false;
   const sender = settledSender(windows, view, turn);
-  const port = hashOfPort(p.protocol, p.destinationPort);
-  if (sender !== undefined) unmarkFailure(sender, p.destinationHash, port, false);
+  if (sender === undefined) return true;
+  unmarkFailure(sender, p.destinationHash, hashOfPort(p.protocol, p.destinationPort), false);
   return true;
 };
 
@@ -64,6 +64,6 @@ export const followUnheardCall = (windows: Windows, view: DataView, turn: Turn):
   const { weights } = connections;
   if (weights[turn.at + E.unheard]! < STREAM_DATAGRAMS_MIN * weights[turn.at + E.lightest]!) return;
   const sender = settledSender(windows, view, turn);
-  const port = hashOfPort(p.protocol, p.destinationPort);
-  if (sender !== undefined) unmarkPair(sender, p.destinationHash, port);
+  if (sender === undefined) return;
+  unmarkPair(sender, p.destinationHash, hashOfPort(p.protocol, p.destinationPort));
 };

@@ -6,7 +6,7 @@
 import { hex } from '#proto/bytes.ts';
 import { hasPresumedFlags } from '#proto/context.ts';
 import { PADDING_BYTES } from '#proto/features.ts';
-import { CLOSE_REASONS, F, FEATURE_COUNT, FLOW, flowHandshake } from '#proto/flow-batch.ts';
+import { F, FEATURE_COUNT, FLOW, flowCloseReason, flowHandshake } from '#proto/flow-batch.ts';
 import { TCP, UDP } from '#proto/ip.ts';
 import { type Lru, peek, touch } from '#proto/lru.ts';
 import { isAttempt } from './attempts.ts';
@@ -26,14 +26,14 @@ const { get, address } = FLOW;
 
 /** Some tables prove no handshake, so their rows may not become contacts. The server's data still shows that it was reached. */
 const isReachedInTable = (view: DataView, row: number, vectors: Float32Array): boolean =>
-  CLOSE_REASONS[get.closeReason(view, row)] === 'row' &&
+  flowCloseReason(view, row) === 'row' &&
   (flowHandshake(view, row) === 'syn' || hasPresumedFlags(view, row)) &&
   vectors[row * FEATURE_COUNT + F.totlen_bwd_pkts]! >
     PADDING_BYTES * vectors[row * FEATURE_COUNT + F.tot_bwd_pkts]!;
 
 /** If responses are not captured, a client that acknowledges one and sends data has reached its server. */
 const goesOnUnheard = (view: DataView, row: number, vectors: Float32Array): boolean =>
-  CLOSE_REASONS[get.closeReason(view, row)] !== 'row' &&
+  flowCloseReason(view, row) !== 'row' &&
   get.forwardPackets(view, row) === get.packets(view, row) &&
   get.payloadBytes(view, row) > 0 &&
   vectors[row * FEATURE_COUNT + F.ack_flag_cnt]! > 0 &&
