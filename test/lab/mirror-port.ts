@@ -1,6 +1,7 @@
 /** What a sensor captures on a misconfigured or overloaded mirror port. Hosts are unaffected. */
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { type Address, type LabPacket, TCP } from './packet.ts';
+import { exchange } from './routines.ts';
 import type { Scenario } from './scenarios.ts';
 import { insideOf, NAT_ADDRESS, recorded, type Scene } from './scene.ts';
 
@@ -71,3 +72,12 @@ export const mirrored = (scenario: Scenario, fault: MirrorFault): Scenario => ({
     );
   },
 });
+
+/** Opens a scene with web visits of internal hosts, which show the sensor which directions it sees. */
+export const firstVisits = (scene: Scene, count: number): void => {
+  const { beganUs, inside, outside } = scene;
+  for (let i = 0; i < count; i += 1) {
+    const ends = { client: inside(100 + i), server: outside(), port: 443 };
+    exchange(scene, { ...ends, atUs: beganUs + i * 1e5 }, 20_000, 5_000);
+  }
+};

@@ -1,7 +1,6 @@
 /** The client of an FTP download sends no data. In a log of one direction, its connections show the flags of a flood. */
 import { describe, expect, test } from 'vitest';
-import { mirrored } from '#test/lab/mirror-port.ts';
-import { exchange } from '#test/lab/routines.ts';
+import { firstVisits, mirrored } from '#test/lab/mirror-port.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
@@ -9,13 +8,9 @@ import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 type Traffic = { readonly perSecond: number; readonly browsers: number };
 
-/** The browsers come first, and show the sensor that it sees only one direction. */
 const downloads = (scene: Scene, { perSecond, browsers }: Traffic): void => {
   const { beganUs, inside, outside } = scene;
-  for (let i = 0; i < browsers; i += 1) {
-    const ends = { client: inside(20 + i), server: outside(), port: 443 };
-    exchange(scene, { ...ends, atUs: beganUs + i * 1e5 }, 20_000, 5_000);
-  }
+  firstVisits(scene, browsers);
   const ends = { client: inside(5), server: outside() };
   for (let i = 0; i < 3 * perSecond; i += 1) {
     const atUs = beganUs + 700e6 + (i * 1e6) / perSecond;

@@ -2,25 +2,19 @@
 import { describe, expect, test } from 'vitest';
 import { serverList } from '#test/lab/applications.ts';
 import { branches } from '#test/lab/lookalikes.ts';
-import { type MirrorFault, mirrored } from '#test/lab/mirror-port.ts';
+import { firstVisits, type MirrorFault, mirrored } from '#test/lab/mirror-port.ts';
 import { recruiting } from '#test/lab/orders.ts';
 import { UDP } from '#test/lab/packet.ts';
-import { exchange } from '#test/lab/routines.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 type Traffic = (scene: Scene, atUs: number) => void;
 
-/** Browsers come first, and show the sensor which directions it sees. */
 const threatsOf = async (traffic: Traffic, fault?: MirrorFault): Promise<string[]> => {
   const make = (scene: Scene): void => {
-    const { beganUs, inside, outside } = scene;
-    for (let i = 0; i < 40; i += 1) {
-      const ends = { client: inside(100 + i), server: outside(), port: 443 };
-      exchange(scene, { ...ends, atUs: beganUs + i * 1e5 }, 20_000, 5_000);
-    }
-    traffic(scene, beganUs + 10e6);
+    firstVisits(scene, 40);
+    traffic(scene, scene.beganUs + 10e6);
   };
   const whole = { ...scenarioNamed('coffee-break'), make };
   const scenario = fault === undefined ? whole : mirrored(whole, fault);
@@ -42,21 +36,22 @@ const toManyPorts =
   };
 
 /** WebRTC tries several ports of each of its peer's addresses, and then uses one. */
-const checkedCall: Traffic = ({ inside, outside, packets }, atUs) => {
-  const ends = { from: inside(70), fromPort: 50_000, protocol: UDP, payload: 172 };
-  const [first, second] = [outside(), outside()];
-  for (let n = 0; n < 24; n += 1) {
-    packets.push({
-      ...ends,
-      to: n % 2 ? first : second,
-      toPort: 41_000 + n,
-      timeUs: atUs + n * 2e4,
-    });
-  }
-  for (let i = 0; i < 500; i += 1) {
-    packets.push({ ...ends, to: first, toPort: 41_001, timeUs: atUs + 5e5 + i * 2e4 });
-  }
-};
+const checkedCall =
+  (caller: 'inside' | 'outside'): Traffic =>
+  ({ inside, outside, packets }, atUs) => {
+    const [from, first, second] =
+      caller === 'inside'
+        ? [inside(70), outside(), outside()]
+        : [outside(), inside(70), inside(71)];
+    const ends = { from, fromPort: 50_000, protocol: UDP, payload: 172 };
+    for (let n = 0; n < 24; n += 1) {
+      const to = n % 2 ? first : second;
+      packets.push({ ...ends, to, toPort: 41_000 + n, timeUs: atUs + n * 2e4 });
+    }
+    for (let i = 0; i < 500; i += 1) {
+      packets.push({ ...ends, to: first, toPort: 41_001, timeUs: atUs + 5e5 + i * 2e4 });
+    }
+  };
 
 /** An internal host sends one datagram to each of 200 external ones. */
 const sweep =
@@ -73,10 +68,11 @@ describe('datagrams to many ports', () => {
   });
 
   test('are no scan if the checks of a call go to two hosts, and its stream to one', async () => {
-    expect(await threatsOf(checkedCall, 'out')).toEqual([]);
+    expect(await threatsOf(checkedCall('inside'), 'out')).toEqual([]);
+    expect(await threatsOf(checkedCall('outside'), 'in')).toEqual([]);
   });
 
-  test('are a scan at such a mirror if each probe is only repeated', async () => {
+  test('are a scan at an inbound mirror if each probe is only repeated', async () => {
     expect(await threatsOf(toManyPorts(2), 'in')).toEqual(['port_scan']);
   });
 
