@@ -69,7 +69,8 @@ export const PACKET = layoutOf({
   tcpAcknowledgement: 'u32',
   /**
    * For DNS, the registered domain of the query (DOMAIN_LETTERS). For an HTTP request, the head is a hash of its path. For GET and
-   * HEAD, the tail is a hash of its URL and range. For a redirect, it is that of the request that follows it.
+   * HEAD, the tail is a hash of its URL and range. For a redirect, it is that of the request that follows it. For a client's
+   * short message in another TCP protocol, the head is its hash, and so is the tail if it only names a user.
    */
   domainHead: 'u32',
   domainTail: 'u32',

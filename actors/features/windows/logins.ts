@@ -163,7 +163,7 @@ const serviceOf = ({ sourceHash, destinationHash }: Segment, port: number): numb
 
 /**
  * Remembers a client that has logged in. When its password or key is changed, it tries the old one with every request, and
- * that cannot be told from guesses: most logins are salted or encrypted.
+ * that cannot be told from guesses if logins are salted or encrypted.
  */
 export const noteWork = (
   windows: Windows,
@@ -196,6 +196,24 @@ export const noteWork = (
 const isRemembered = (windows: Windows, what: number): boolean => {
   const { sourceHash, destinationHash } = windows.segment;
   return isKept(windows, windows.ownCalls, pairOfEquals(sourceHash, destinationHash), what);
+};
+
+/**
+ * Marks a refused login that is the same, byte for byte, as a recent one at this service. It is no guess. A stranger gets no such excuse,
+ * because the hashes are short and could be made to collide.
+ */
+export const noteRetry = (
+  windows: Windows,
+  view: DataView,
+  client: Host,
+  turn: Turn,
+  port: number,
+): void => {
+  const { segment } = windows;
+  // Repeated credentials do not count there anyway, and a second hash for each would halve the client's memory of them.
+  if (turn.guess !== 0 && isForgetful(turn, port)) return;
+  if (!isOneHouse(segment, view) && !isRemembered(windows, admittedAt(port))) return;
+  turn.isRetry = !isNewRefusal(client, pair(serviceOf(segment, port), turn.transcript) >>> 0);
 };
 
 /**
@@ -258,7 +276,8 @@ export const countLogins = (
     return;
   }
   const isPassedOn = turn.speech === SPEECH.webRequest && isProxy(host, windows.segment.second);
-  const isRetry = DATABASES.has(servicePort) && isRemembered(windows, workedAt(servicePort));
+  const isRetry =
+    turn.isRetry || (DATABASES.has(servicePort) && isRemembered(windows, workedAt(servicePort)));
   const weight = isPassedOn ? PASSED_ON_WEIGHT : isRetry ? RETRY_WEIGHT : 1;
   if (guesses > 0) plus(host, C.guesses, weight * guesses);
   if (logins === 0) return;

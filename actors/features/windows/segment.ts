@@ -29,6 +29,9 @@ export type Segment = {
   fetchHash: number;
   /** For a redirect, the `fetchHash` of the request that follows it; 0 = none. */
   redirectHash: number;
+  /** Hash of a short message in a protocol other than HTTP and TLS, and the same if it only names a user; 0 = none. */
+  messageHash: number;
+  userHash: number;
   clientHash: number;
   /** The code of the intrusion that the payload shows; 0 = none. */
   intrusion: number;
@@ -69,6 +72,8 @@ export const newSegment = (home = NO_NETWORKS): Segment => ({
   nameHash: 0,
   fetchHash: 0,
   redirectHash: 0,
+  messageHash: 0,
+  userHash: 0,
   clientHash: 0,
   intrusion: 0,
   windowBytes: 0,
@@ -129,6 +134,8 @@ export const readSegment = (p: Segment, view: DataView, row: number, second: num
   p.nameHash = view.getUint32(at + P.nameHash, true);
   p.fetchHash = p.speech === SPEECH.webRequest ? view.getUint32(at + P.domainTail, true) : 0;
   p.redirectHash = p.speech === SPEECH.webAnswer ? view.getUint32(at + P.domainTail, true) : 0;
+  p.messageHash = p.speech === SPEECH.other ? view.getUint32(at + P.domainHead, true) : 0;
+  p.userHash = p.speech === SPEECH.other ? view.getUint32(at + P.domainTail, true) : 0;
   p.clientHash = view.getUint32(at + P.clientHash, true);
   p.intrusion = view.getUint8(at + P.intrusion);
   p.ttl = view.getUint8(at + P.ttl);

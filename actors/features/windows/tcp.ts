@@ -2,12 +2,13 @@
 import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { NON_WEB_PORTS } from '#proto/service-ports.ts';
-import { isKnownLogin, LOGIN_IN_HEADER, SENT_TO_LOGIN, UNSEEN_LOGIN } from '#proto/web-logins.ts';
-import { type Connections, E, HALF_BITS, LOW_HALF, REFUSALS_MAX, STATE } from './conversation.ts';
+import { type Connections, E, HALF_BITS, LOW_HALF, STATE } from './conversation.ts';
 import { forgetIgnored, hasRequest, holdRequest, isHeld, releaseRequest } from './fast-open.ts';
+import { heedCredentials, heedVerdict } from './login-turns.ts';
 import type { Segment } from './segment.ts';
 import { heedAnswer, heedGap } from './ssh-logins.ts';
 import { heedAcknowledgement, heedWait, isAckedEarly, isOldPayload } from './stalls.ts';
+import { heedProtocol } from './transcript.ts';
 import { CONTROL_BYTES_MAX } from './turn.ts';
 import { heedUpgrade, isUpgrading } from './web-sockets.ts';
 
@@ -207,24 +208,6 @@ const overhear = (table: Connections, at: number, p: Segment): void => {
   table.words[of] = said;
 };
 
-const LETS_IN: ReadonlySet<number> = new Set([SPEECH.webAnswer, SPEECH.webError, SPEECH.welcome]);
-
-/** A SOCKS proxy selects a login method in two bytes and refuses in two more (RFC 1928, 3). Elsewhere two bytes mean nothing. */
-const PROXY_BYTES = 2;
-
-/** A client that has received more is reading content, which may mention failed logins. A real rejection is the whole response. */
-const DENIED_BYTES_MAX = 8_192;
-
-const isRefusal = (
-  p: Segment,
-  answerBytes: number,
-  isTurn: boolean,
-  isOfProxy: boolean,
-): boolean =>
-  p.speech === SPEECH.denial
-    ? isTurn && answerBytes <= DENIED_BYTES_MAX
-    : p.speech === SPEECH.refusal && (p.payloadBytes > PROXY_BYTES || isOfProxy);
-
 /**
  * The first segment of a large request is full, whatever follows it. The rest is known when the next request begins. It is measured by
  * sequence numbers, because a flood causes retransmissions and makes the sensor miss segments.
@@ -288,6 +271,7 @@ const listen = (table: Connections, at: number, p: Segment): void => {
   const { turn } = table;
   const known = table.words[at + E.speech]!;
   table.words[at + E.speech] = speechAfter(known, p);
+  heedProtocol(table, at, known);
   if (turn.fromInitiator) {
     turn.readBytes = table.words[at + E.answered]!;
     turn.asked = turn.readBytes > 0 || table.words[at + E.bytes]! === 0;
@@ -303,48 +287,18 @@ const listen = (table: Connections, at: number, p: Segment): void => {
       if ((p.webMarks & PACKET_MARK.parts) !== 0) turn.stalled = true;
       if ((p.webMarks & PACKET_MARK.passedOn) !== 0) turn.pages = -1;
       heedUpgrade(table, at, p);
-      table.words[at + E.request] = p.nameHash;
-      table.words[at + E.login] = 0;
     }
-    // Some programs send the form in a separate segment after the headers.
-    if (p.clientHash !== 0) table.words[at + E.login] = p.clientHash;
-    // If the server's packets are not captured, a guess is recognised only by the next one that follows it.
-    if (table.words[at + E.state] === STATE.unheard && isKnownLogin(p.clientHash))
-      turn.refusedForm = p.clientHash;
+    heedCredentials(table, at, p);
     table.words[at + E.bytes] = table.words[at + E.bytes]! + p.payloadBytes;
     return;
   }
-  const isTurn = table.words[at + E.answered] === 0;
   measureWait(table, at, p);
   readStatus(table, at, p);
-  const isOfProxy = table.words[at + E.answerBytes] === PROXY_BYTES;
   if ((p.webMarks & PACKET_MARK.page) !== 0 && !isUpgrading(table, at)) turn.pages = 1;
   if (table.words[at + E.speech] === SPEECH.ssh) heedAnswer(table, at, p.payloadBytes);
+  heedVerdict(table, at, p, known);
   table.words[at + E.answered] = table.words[at + E.answered]! + p.payloadBytes;
   table.words[at + E.answerBytes] = table.words[at + E.answerBytes]! + p.payloadBytes;
-  turn.isSentToLogin = p.nameHash === SENT_TO_LOGIN && !isKnownLogin(table.words[at + E.login]!);
-  if (p.speech === SPEECH.webError || turn.isSentToLogin)
-    turn.refusedRequest = table.words[at + E.request]!;
-  // A redirect back to the form's own page is a rejection too.
-  const isBack = p.nameHash !== 0 && p.nameHash === table.words[at + E.request];
-  const login = table.words[at + E.login]!;
-  // A login in a header is left out, because the right password gets a page in response too.
-  if ((p.clientHash !== 0 || isBack) && (login & LOGIN_IN_HEADER) === 0) turn.refusedForm = login;
-  table.words[at + E.login] = 0;
-  const refusals = table.words[at + E.refusals]!;
-  const isTurnedDown = p.speech === SPEECH.error && login !== 0;
-  if (isTurnedDown || isRefusal(p, table.words[at + E.answerBytes]!, isTurn, isOfProxy)) {
-    // A web request without a password only gets a challenge for a password or a new ticket.
-    if (login === 0 && known === SPEECH.webRequest) return;
-    turn.refusedLogins = 1;
-    turn.guess = isKnownLogin(login) ? login : 0;
-    turn.isLoginUnseen = login === UNSEEN_LOGIN;
-    table.words[at + E.refusals] = Math.min(REFUSALS_MAX, refusals + 1);
-  } else if (refusals > 0 && LETS_IN.has(p.speech)) {
-    // A success cancels earlier rejections: they were typos, or a browser's first request without a password.
-    turn.refusedLogins = -refusals;
-    table.words[at + E.refusals] = 0;
-  }
 };
 
 /** Follows the payload of the SYN `p`, which has begun a conversation. */

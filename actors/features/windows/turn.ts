@@ -82,6 +82,10 @@ export type Turn = {
   refusedForm: number;
   /** Hash of a name and a password that the responder has refused; 0 = none. */
   guess: number;
+  /** Hash of all that the client has sent for the refused login (transcript.ts); 0 = unknown. */
+  transcript: number;
+  /** Qualifies `refusedLogins`: a trusted client has repeated a login that this service has just refused. */
+  isRetry: boolean;
   /** Qualifies `refusedLogins`: the request was cut off, so it may have had no new password. */
   isLoginUnseen: boolean;
   /** The offset of the conversation in the table. */
@@ -155,6 +159,8 @@ export const newTurn = (): Turn => ({
   refusedLogins: 0,
   refusedForm: 0,
   guess: 0,
+  transcript: 0,
+  isRetry: false,
   isLoginUnseen: false,
   at: 0,
   unheard: 0,
@@ -177,12 +183,12 @@ export const clearTurn = (turn: Turn): void => {
   turn.began = turn.attempt = turn.answered = turn.completed = turn.isProven = false;
   turn.refused = turn.closed = turn.probed = turn.unanswered = turn.isOvertaken = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.disengaged = turn.asked = false;
-  turn.stalled = turn.resumed = turn.gaveUp = turn.isHttp2 = false;
+  turn.stalled = turn.resumed = turn.gaveUp = turn.isHttp2 = turn.isRetry = false;
   turn.isSwollen = turn.withdrawn = turn.isRoutine = turn.isAwakened = false;
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
-  turn.askedBytes = turn.waitedSeconds = 0;
+  turn.askedBytes = turn.waitedSeconds = turn.transcript = 0;
   turn.isServiceCall = turn.isLateSyn = turn.isLoginUnseen = turn.isHeardBack = false;
   turn.failed = turn.isShed = turn.succeeded = turn.isHandshakeMissed = turn.isAfterEnd = false;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;

@@ -6,6 +6,7 @@
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { DHCP_SERVER } from '#proto/service-ports.ts';
 import { isNamePort, putClaim } from './claimed-name.ts';
+import { putMessage } from './client-message.ts';
 import { putClues } from './clues.ts';
 import { datagramLoginAt, isLoginPort } from './datagram-login.ts';
 import { datagramDoubtsAt, streamNumberAt } from './datagram-words.ts';
@@ -179,6 +180,8 @@ const tcp = (frame: Frame, end: number, out: DataView, base: number): void => {
     if (speech === SPEECH.webRequest) {
       out.setUint8(base + P.unfinished, unfinishedOf(text, upper.bytes));
     }
+    if (speech === SPEECH.other && !isAnswer(out, base) && !isDns(out, base))
+      putMessage(view, payloadAt, upper.bytes, kept, out, base);
     if (!isDns(out, base)) return;
     // Over TCP the length of the message comes first (RFC 1035, 4.2.2).
     putQuestion(view, payloadAt + 2, kept, out, base);

@@ -31,8 +31,9 @@ const connect = (scene: Scene, series: Series, use: (line: Talk) => void): void 
 };
 
 const MQTT = 1_883;
+/** The client takes a new identifier for each connection, so its logins cannot be compared. */
 const connack = (code: number) => (line: Talk) => {
-  line.say('client', 40, '\x10\x26\x00\x04MQTT');
+  line.say('client', 40, `\x10\x26\x00\x04MQTT${Math.round(line.nowUs())}`);
   line.say('server', 4, `\x20\x02\x00${String.fromCharCode(code)}`);
   line.close('client');
 };
@@ -87,7 +88,7 @@ const subscribe = (line: Talk): void => {
 const query =
   (answerBytes: number, answer = 'R\0\0\0\x08') =>
   (line: Talk) => {
-    line.say('client', 60, '\0\0\0\x3c');
+    line.say('client', 60, `\0\0\0\x3c${Math.round(line.nowUs())}`);
     line.say('server', answerBytes, answer);
     line.say('client', 20, 'Q\0\0\0\x13');
     line.close('client');

@@ -80,7 +80,7 @@ const directory = (refused: number, isTakenAtLast: boolean) => (scene: Scene) =>
   for (let i = 0; i < 60; i += 1) {
     const line = talk(scene, { ...ends, clientPort: 20_000 + i, atUs: scene.beganUs + i * 1e6 });
     const bind = (result: string): void => {
-      line.say('client', 60, '0\x3a\x02\x01\x01\x60\x35');
+      line.say('client', 60, `0\x3a\x02\x01\x01\x60\x35cn=user${i}`);
       line.say('server', 14, `0\x0c\x02\x01\x01a\x07\n\x01${result}\x04\0\x04\0`);
     };
     line.open();

@@ -117,7 +117,7 @@ const logins =
       const atUs = scene.beganUs + (fromS + k / 3) * 1e6;
       const line = talk(scene, { client: CLIENT, server: server(2), port: 1_883, atUs });
       line.open();
-      line.say('client', 40, '\x10\x26\x00\x04MQTT');
+      line.say('client', 40, `\x10\x26\x00\x04MQTTclient${k}`);
       line.say('server', 4, `\x20\x02\x00${code}`);
       line.close('client');
     }

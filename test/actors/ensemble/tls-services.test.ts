@@ -11,12 +11,16 @@ const HELLO = '\x16\x03\x01\x01\x27\x01';
 
 /** Opens `count` connections within three seconds. Each has a handshake, and then `each` equal exchanges. */
 const sessions =
-  (port: number, count: number, each: number, firstPort = 40_000) =>
+  (port: number, count: number, each: number, firstPort = 40_000, startsPlain = false) =>
   (scene: Scene): void => {
     for (let k = 0; k < count; k += 1) {
       const ends = { client, server: scene.inside(2), port, clientPort: firstPort + k };
       const line = talk(scene, { ...ends, tripUs: 500, atUs: scene.beganUs + (3e6 * k) / count });
       line.open();
+      if (startsPlain) {
+        line.say('client', 8, '\0\0\0\x08\x04\xd2\x16\x2f');
+        line.say('server', 1, 'S');
+      }
       line.say('client', 300, HANDSHAKE);
       line.say('server', 1_200, HANDSHAKE);
       for (let n = 0; n < each; n += 1) {
@@ -63,6 +67,7 @@ test.each<[string, readonly string[], (scene: Scene) => void]>([
   ['an HTTPS flood from the port of PostgreSQL', ['dos rate_limit'], sessions(443, 1, 3_000, 5432)],
   ['a flood of handshakes at an MQTT broker', ['dos drop'], sessions(8883, 2_500, 0)],
   ['a flood of logins at PostgreSQL', ['dos rate_limit'], sessions(5432, 600, 3)],
+  ['the same after asking for TLS', ['dos rate_limit'], sessions(5432, 600, 3, 40_000, true)],
   ['one write to PostgreSQL in each connection', [], logins(5432, byClient)],
   ['one write to MySQL, which closes when it is told to', [], logins(3306, afterQuit)],
   ['guesses that an MQTT broker refuses', ['brute_force rate_limit'], logins(8883, byServer, 32)],
