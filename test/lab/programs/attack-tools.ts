@@ -43,6 +43,10 @@ const writeWords = (site: Site, most: number): string => {
 const hydra = (name: string, service: Service, tries: number, target: string): Trial =>
   tool(name, 'brute_force', service, tries, `hydra -I -l ${USER} -P %w ${target}`);
 
+/** One password for many users. */
+const spray = (name: string, service: Service, target: string): Trial =>
+  tool(`spray-${name}`, 'brute_force', service, 60, `hydra -I -L %w -p Winter2026 ${target}`);
+
 const medusa = (name: string, service: Service, tries: number, how: string): Trial =>
   tool(name, 'brute_force', service, tries, `medusa -h %h -u ${USER} -P %w -t 8 ${how}`);
 
@@ -58,6 +62,8 @@ export const ATTACK_TOOL_TRIALS: readonly Trial[] = [
   hydra('ssh', services.openssh, 40, '-t 4 ssh://%h'),
   hydra('ftp', services.vsftpd, 60, 'ftp://%h'),
   hydra('postgres', services.postgres, 200, 'postgres://%h'),
+  spray('pop3', services.pop3, 'pop3://%h/CLEAR'),
+  spray('smtp', services.submissionByLogin, '-s 587 smtp://%h/LOGIN'),
   medusa('http', http, 400, '-M http -m DIR:/private/'),
   medusa('https', https, 400, '-M http -s -n 443 -m DIR:/private/'),
   search('http', http, 'gobuster dir -q -z -w %w -u http://%h'),

@@ -133,6 +133,7 @@ const dovecot = (
   protocol: 'imap' | 'pop3' | 'submission',
   listener: string,
   usual: number,
+  mechanism = 'plain',
 ): Service => ({
   port: usual,
   programs: ['dovecot', 'openssl'],
@@ -150,6 +151,7 @@ const dovecot = (
       ...[`protocols = ${protocol}`, `listen = ${SERVER}`, 'log_path = /dev/stderr'],
       ...['base_dir = /run/dovecot', 'state_dir = /run/dovecot', 'disable_plaintext_auth = no'],
       ...[`ssl_cert = <${keystore}`, `ssl_key = <${keystore}`, 'mail_location = maildir:~/box'],
+      `auth_mechanisms = ${mechanism}`,
       ...[`hostname = mail.${DOMAIN}`, 'submission_relay_host = 127.0.0.1'],
       ...['passdb', 'userdb'].map((kind) => `${kind} {\ndriver = passwd-file\nargs = ${users}\n}`),
       `service ${protocol}-login {\ninet_listener ${listener} {\nport = ${port}\n}\n}`,
@@ -161,6 +163,8 @@ export const imap = dovecot('imap', 'imap', 143);
 export const imaps = dovecot('imap', 'imaps', 993);
 export const pop3 = dovecot('pop3', 'pop3', 110);
 export const submission = dovecot('submission', 'submission', 587);
+/** Asks for the user name and the password one after the other. */
+export const submissionByLogin = dovecot('submission', 'submission', 587, 'login');
 
 /** Postfix's test server, which accepts and discards all mail. */
 export const smtp: Service = {
