@@ -20,3 +20,14 @@ export const isAttempt = (view: DataView, row: number, vectors: Float32Array): b
   const isReset = vectors[first + F.rst_flag_cnt]! > 0;
   return isAnswered === isReset;
 };
+
+/** A SYN, the end of the handshake, and data or the end of the connection. */
+const SESSION_PACKETS_MIN = 3;
+
+/** Whether the client has acknowledged responses that were not captured. It has then reached its server, unless it only pretends to. */
+export const goesOnUnheard = (view: DataView, row: number, vectors: Float32Array): boolean =>
+  flowHandshake(view, row) === 'syn' &&
+  flowCloseReason(view, row) !== 'row' &&
+  get.forwardPackets(view, row) === get.packets(view, row) &&
+  get.packets(view, row) >= SESSION_PACKETS_MIN &&
+  vectors[row * FEATURE_COUNT + F.ack_flag_cnt]! > 0;

@@ -9,7 +9,7 @@ import { PADDING_BYTES } from '#proto/features.ts';
 import { F, FEATURE_COUNT, FLOW, flowCloseReason, flowHandshake } from '#proto/flow-batch.ts';
 import { TCP, UDP } from '#proto/ip.ts';
 import { type Lru, peek, touch } from '#proto/lru.ts';
-import { isAttempt } from './attempts.ts';
+import { goesOnUnheard, isAttempt } from './attempts.ts';
 import { goesOut, type Home, networkOf } from './home.ts';
 import { type Hosts, noteAudience } from './hosts.ts';
 
@@ -31,13 +31,8 @@ const isReachedInTable = (view: DataView, row: number, vectors: Float32Array): b
   vectors[row * FEATURE_COUNT + F.totlen_bwd_pkts]! >
     PADDING_BYTES * vectors[row * FEATURE_COUNT + F.tot_bwd_pkts]!;
 
-/** If responses are not captured, a client that acknowledges one and sends data has reached its server. */
-const goesOnUnheard = (view: DataView, row: number, vectors: Float32Array): boolean =>
-  flowCloseReason(view, row) !== 'row' &&
-  get.forwardPackets(view, row) === get.packets(view, row) &&
-  get.payloadBytes(view, row) > 0 &&
-  vectors[row * FEATURE_COUNT + F.ack_flag_cnt]! > 0 &&
-  flowHandshake(view, row) === 'syn';
+const isServedUnheard = (view: DataView, row: number, vectors: Float32Array): boolean =>
+  get.payloadBytes(view, row) > 0 && goesOnUnheard(view, row, vectors);
 
 /** Returns the number of external networks that the host has probed without a response, if it reaches the limit. */
 export const seek = (
@@ -52,7 +47,7 @@ export const seek = (
   if (protocol !== TCP && protocol !== UDP) return undefined;
   const ports = protocol === TCP ? PORTS : DATAGRAM_PORTS;
   if (!ports.has(get.destinationPort(view, row))) return undefined;
-  const isReached = isReachedInTable(view, row, vectors) || goesOnUnheard(view, row, vectors);
+  const isReached = isReachedInTable(view, row, vectors) || isServedUnheard(view, row, vectors);
   if (isReached && goesOut(home, view, row)) {
     noteAudience(hosts, hex(address.destination(view, row)), hex(address.source(view, row)));
   }

@@ -9,7 +9,7 @@ import { TCP, USER_PORT_FROM } from '#proto/ip.ts';
 import { digitsAt, pairDigitsAt } from '#proto/known-addresses.ts';
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { isInternalAt } from '#proto/private-networks.ts';
-import { isAttempt } from '../habits/attempts.ts';
+import { goesOnUnheard, isAttempt } from '../habits/attempts.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
 /** The ports that one host has tried on another within an hour. `before` has the ports that failed in the previous hour. */
@@ -96,7 +96,9 @@ export const tryPort = (
   const port = get.destinationPort(view, row);
   if (port > PORT_MAX || port === 0) return undefined;
   if ((get.marks(view, row) & UNUSABLE) !== 0 || !isAttempt(view, row, vectors)) return undefined;
-  if (isToOwnClient(inVain, view, row, vectors)) return undefined;
+  // A session that is seen in one direction does not count as served either, or a few forged ones would hide a whole scan.
+  if (isToOwnClient(inVain, view, row, vectors) || goesOnUnheard(view, row, vectors))
+    return undefined;
   const { pairs } = inVain;
   const isServed = flowHandshake(view, row) === 'complete';
   const at = row * size;

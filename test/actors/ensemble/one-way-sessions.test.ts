@@ -1,12 +1,14 @@
 /** A sensor that sees one direction must not take a conversation that goes on for a failed attempt. */
 import { describe, expect, test } from 'vitest';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { serverList } from '#test/lab/applications.ts';
 import { branches } from '#test/lab/lookalikes.ts';
 import { firstVisits, type MirrorFault, mirrored } from '#test/lab/mirror-port.ts';
 import { recruiting } from '#test/lab/orders.ts';
-import { UDP } from '#test/lab/packet.ts';
+import { TCP, UDP } from '#test/lab/packet.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
+import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 type Traffic = (scene: Scene, atUs: number) => void;
@@ -103,4 +105,48 @@ describe('at an outbound mirror', () => {
 
 test('with both directions, queries that no game server answers are a scan', async () => {
   expect(await threatsOf(sweep(27_015, 25))).toEqual(['port_scan']);
+});
+
+/** A client turns to another port of one server every minute. Without `bytes` it sends only a SYN, and gets no response. */
+const portAfterPort =
+  (caller: 'inside' | 'outside', bytes?: number): Traffic =>
+  (scene, atUs) => {
+    const [near, far] = [scene.inside(16), scene.outside()];
+    const [client, server] = caller === 'inside' ? [near, far] : [far, near];
+    for (let n = 0; n < 30; n += 1) {
+      const [port, timeUs] = [8_000 + n, atUs + n * 60e6];
+      if (bytes === undefined) {
+        const probe = { from: client, to: server, fromPort: 40_000 + n, toPort: port, timeUs };
+        scene.packets.push({ ...probe, protocol: TCP, flags: TCP_FLAG.syn, payload: 0 });
+        continue;
+      }
+      const line = talk(scene, { client, server, port, atUs: timeUs });
+      line.open();
+      line.say('client', bytes);
+      line.say('server', bytes * n);
+      line.close('client');
+    }
+  };
+
+describe.each([
+  ['outside', 'in'],
+  ['inside', 'out'],
+] as const)('a client %s the site, of which only the requests are seen', (caller, fault) => {
+  test.each([0, 200])(
+    'is no slow scanner if it gets in at each port, and sends %d bytes',
+    async (bytes) => {
+      expect(await threatsOf(portAfterPort(caller, bytes), fault)).toEqual([]);
+    },
+  );
+
+  test('is one if nothing follows its SYNs', async () => {
+    expect(await threatsOf(portAfterPort(caller), fault)).toEqual(['port_scan']);
+  });
+});
+
+test.each([
+  ['outside', 'out'],
+  ['inside', 'in'],
+] as const)('the responses alone show no slow scan by a client %s', async (caller, fault) => {
+  expect(await threatsOf(portAfterPort(caller, 200), fault)).toEqual([]);
 });
