@@ -17,7 +17,9 @@ const REQUEST_BYTES = 1_460;
 /** Matches the names of password fields, but not words such as passenger, passport, passed or bypass. */
 const HAS_PASSWORD = /(?<!by|com|over)pass(?!enger|port|age|ive|ed\b|thr)|pwd|psw/i;
 const FIELD = /([\w.%[\]-]{1,60})=([^&\s]{1,128})/g;
-const OF_LOGIN = /pass|pwd|psw|user|login|^log$|name|mail|uid|usr/i;
+/** The fields that make up the credentials. Others, such as tokens and times, change although the login is the same. */
+const OF_LOGIN =
+  /pass|pwd|psw|user|login|^log$|name|mail|uid|usr|account|identi|principal|usuario|benutzer|utilisateur/i;
 
 /** Patterns that extract string values from XML-RPC calls and JSON objects, which may contain a password. */
 const CALL = /^(?:<\?xml[^>]{0,80}>\s{0,4})?<methodCall>/;

@@ -91,6 +91,11 @@ test('one login that is tried at one server after the other is guessing', async 
   expect(await threatsAfter({ ...same, server: (i) => 40 + i })).toContain('brute_force');
 });
 
+test('a mail client whose password is outdated at many servers is left alone', async () => {
+  const messages = () => pop3('backup', 'Winter2026');
+  expect(await threatsAfter({ port: 110, messages, server: (i) => 40 + i })).toEqual([]);
+});
+
 test('a stranger who repeats one login is still reported', async () => {
   expect(await threatsAfter({ ...same, isStranger: true })).toEqual(['brute_force']);
 });

@@ -28,6 +28,16 @@ test('a login is known again by its name and password, whatever else the form ha
   expect(loginOf('GET /a?username=b&password=c HTTP/1.1\r\nHost: a\r\n\r\n')).not.toBe(0);
 });
 
+test.each(['account', 'identifier', 'identity', 'principal', 'usuario', 'Benutzer', 'utilisateur'])(
+  'one password for another user is another login, if the field is called %s',
+  (field) => {
+    const inForm = (user: string) => loginOf(post(`${field}=${user}&password=1234`));
+    const inJson = (user: string) => loginOf(post(`{"${field}":"${user}","password":"1234"}`));
+    expect(inForm('anna')).not.toBe(inForm('ben'));
+    expect(inJson('anna')).not.toBe(inJson('ben'));
+  },
+);
+
 test('a form is heard behind its headers, too', () => {
   expect(loginOf('log=admin&pwd=1234&token=a')).toBe(loginOf(post('log=admin&pwd=1234')));
 });
