@@ -238,4 +238,6 @@ export const LOGIN_DOUBT = {
   inferred: 1,
   /** Each login failed at a service that accepted the client within the hour, so the password may have been changed. */
   outdated: 2,
+  /** Most of the failed logins repeated an earlier one, or had no password. */
+  repeated: 3,
 } as const;

@@ -158,6 +158,7 @@ const LOGIN_DOUBTS: ReadonlyMap<number | undefined, string> = new Map([
     LOGIN_DOUBT.outdated,
     'it has logged in there within the hour, so its password or key may be outdated',
   ],
+  [LOGIN_DOUBT.repeated, 'most of its failed logins repeat an earlier one, or have no password'],
 ]);
 
 const flagless = z.object({ subject: z.object({ presumedFlags: z.literal(1) }) });

@@ -171,6 +171,8 @@ export type Host = Counted &
       /** When a new request was last refused, and a hash of the ends of the newest refusal (refused-requests.ts). */
       second: number;
       ends: number;
+      /** When a login was last refused that was no guess; 0 = never. */
+      noGuessS: number;
     };
     readonly repeats: Repeats;
     readonly shedding: Shedding;
@@ -239,7 +241,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     beats: { count: 0, bytes: 0, second: 0 },
     failedPort: { port: 0, second: 0 },
     transfersDue: 0,
-    refusals: { ring: new Uint32Array(REFUSED_KEPT), next: 0, second: 0, ends: 0 },
+    refusals: { ring: new Uint32Array(REFUSED_KEPT), next: 0, second: 0, ends: 0, noGuessS: 0 },
     repeats: newRepeats(),
     shedding: newShedding(),
     answerClasses: 0,
@@ -287,6 +289,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.reportsPossible = host.domain.hash = host.domain.lead = 0;
   host.beats.count = host.beats.bytes = host.beats.second = host.failedPort.second = 0;
   host.refusals.ring.fill(0);
+  host.refusals.noGuessS = 0;
   host.refusals.next = host.refusals.second = host.usualRepeats = host.usualSecond = 0;
   forgetRepeats(host.repeats);
   forgetShedding(host.shedding);

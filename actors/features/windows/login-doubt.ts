@@ -16,6 +16,8 @@ export const loginDoubtOf = (
   host: Host,
   fromSecond: number,
 ): number => {
-  if (isOfFlows || !areSeen(sums)) return LOGIN_DOUBT.inferred;
+  if (isOfFlows) return LOGIN_DOUBT.inferred;
+  if (!areSeen(sums))
+    return host.refusals.noGuessS < fromSecond ? LOGIN_DOUBT.inferred : LOGIN_DOUBT.repeated;
   return host.strangerSecond < fromSecond ? LOGIN_DOUBT.outdated : LOGIN_DOUBT.none;
 };

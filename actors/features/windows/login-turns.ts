@@ -1,6 +1,12 @@
 /** Follows the logins in a TCP conversation: the client's credentials, and whether the server refuses them. */
 import { SPEECH } from '#proto/flow-batch.ts';
-import { isKnownLogin, LOGIN_IN_HEADER, SENT_TO_LOGIN, UNSEEN_LOGIN } from '#proto/web-logins.ts';
+import {
+  EMPTY_LOGIN,
+  isKnownLogin,
+  LOGIN_IN_HEADER,
+  SENT_TO_LOGIN,
+  UNSEEN_LOGIN,
+} from '#proto/web-logins.ts';
 import { type Connections, E, REFUSALS_MAX, STATE } from './conversation.ts';
 import type { Segment } from './segment.ts';
 import { endTranscript, transcribe } from './transcript.ts';
@@ -54,6 +60,7 @@ export const heedVerdict = (table: Connections, at: number, p: Segment, known: n
     turn.refusedLogins = 1;
     turn.guess = isKnownLogin(login) ? login : 0;
     turn.transcript = endTranscript(table, at);
+    turn.isLoginEmpty = login === EMPTY_LOGIN;
     turn.isLoginUnseen = login === UNSEEN_LOGIN;
     words[at + E.refusals] = Math.min(REFUSALS_MAX, refusals + 1);
   } else if (refusals > 0 && LETS_IN.has(p.speech)) {

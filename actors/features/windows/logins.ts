@@ -199,10 +199,10 @@ const isRemembered = (windows: Windows, what: number): boolean => {
 };
 
 /**
- * Marks a refused login that is the same, byte for byte, as a recent one at this service. It is no guess. A stranger gets no such excuse,
- * because the hashes are short and could be made to collide.
+ * Marks a refused login that is no guess: it has no password, or is the same, byte for byte, as a recent one at this service. Both can
+ * be feigned, so a stranger's login still counts, although not towards a drop.
  */
-export const noteRetry = (
+export const excuseLogin = (
   windows: Windows,
   view: DataView,
   client: Host,
@@ -210,10 +210,13 @@ export const noteRetry = (
   port: number,
 ): void => {
   const { segment } = windows;
+  if (turn.transcript === 0 && !turn.isLoginEmpty) return;
   // Repeated credentials do not count there anyway, and a second hash for each would halve the client's memory of them.
   if (turn.guess !== 0 && isForgetful(turn, port)) return;
-  if (!isOneHouse(segment, view) && !isRemembered(windows, admittedAt(port))) return;
-  turn.isRetry = !isNewRefusal(client, pair(serviceOf(segment, port), turn.transcript) >>> 0);
+  const login = pair(serviceOf(segment, port), turn.transcript) >>> 0;
+  turn.isNoGuess = turn.isLoginEmpty || !isNewRefusal(client, login);
+  turn.isExcused =
+    turn.isNoGuess && (isOneHouse(segment, view) || isRemembered(windows, admittedAt(port)));
 };
 
 /**
@@ -277,13 +280,14 @@ export const countLogins = (
   }
   const isPassedOn = turn.speech === SPEECH.webRequest && isProxy(host, windows.segment.second);
   const isRetry =
-    turn.isRetry || (DATABASES.has(servicePort) && isRemembered(windows, workedAt(servicePort)));
+    turn.isExcused || (DATABASES.has(servicePort) && isRemembered(windows, workedAt(servicePort)));
   const weight = isPassedOn ? PASSED_ON_WEIGHT : isRetry ? RETRY_WEIGHT : 1;
   if (guesses > 0) plus(host, C.guesses, weight * guesses);
   if (logins === 0) return;
   plus(host, C.authSessions, weight * logins);
   host.authPort = servicePort;
-  if (logins > 0 && !turn.isLoginUnseen && turn.speech !== SPEECH.cut && !isGivenUp(turn))
+  if (turn.isNoGuess) host.refusals.noGuessS = windows.segment.second;
+  else if (logins > 0 && !turn.isLoginUnseen && turn.speech !== SPEECH.cut && !isGivenUp(turn))
     plus(host, C.seenRefusals, weight * logins);
   if (logins > 0 && !isKnown) noteStranger(windows, host, turn, servicePort);
   if (windows.segment.protocol === UDP) host.datagramLoginSecond = windows.segment.second;

@@ -31,7 +31,7 @@ import { type Host, LENGTH_CLASSES, notePeer, TOP_PEERS } from './host.ts';
 import { find } from './host-table.ts';
 import { heedCallout, heedIntrusion } from './intrusions.ts';
 import { noteArrival, openPool } from './leases.ts';
-import { countLogins, countPenalty, noteRetry, noteWork } from './logins.ts';
+import { countLogins, countPenalty, excuseLogin, noteWork } from './logins.ts';
 import { isNewlyLost } from './lost-names.ts';
 import { allowForLoss } from './lost-packets.ts';
 import { noteNames } from './named-places.ts';
@@ -190,7 +190,7 @@ const countParties = (
     if (hasNews && ahead) noteClient(beginner, p, turn, view);
     if (turn.isOvertaken && !ahead) noteOvertaken(beginner, p.second);
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);
-    if (turn.transcript !== 0) noteRetry(windows, view, beginner, turn, port);
+    if (turn.refusedLogins > 0) excuseLogin(windows, view, beginner, turn, port);
     if (hasNews) countTurn(windows, beginner, turn, port);
     if (turn.closed) countPenalty(windows, beginner, turn, port);
     if (isSlowRequest(windows, turn))

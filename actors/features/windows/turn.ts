@@ -84,8 +84,12 @@ export type Turn = {
   guess: number;
   /** Hash of all that the client has sent for the refused login (transcript.ts); 0 = unknown. */
   transcript: number;
-  /** Qualifies `refusedLogins`: a trusted client has repeated a login that this service has just refused. */
-  isRetry: boolean;
+  /** Qualifies `refusedLogins`: the login had no password. */
+  isLoginEmpty: boolean;
+  /** Qualifies `refusedLogins`: the login was empty, or the same as a recent one (logins.ts). */
+  isNoGuess: boolean;
+  /** Qualifies `isNoGuess`: the client is no stranger. */
+  isExcused: boolean;
   /** Qualifies `refusedLogins`: the request was cut off, so it may have had no new password. */
   isLoginUnseen: boolean;
   /** The offset of the conversation in the table. */
@@ -160,7 +164,9 @@ export const newTurn = (): Turn => ({
   refusedForm: 0,
   guess: 0,
   transcript: 0,
-  isRetry: false,
+  isLoginEmpty: false,
+  isNoGuess: false,
+  isExcused: false,
   isLoginUnseen: false,
   at: 0,
   unheard: 0,
@@ -183,7 +189,8 @@ export const clearTurn = (turn: Turn): void => {
   turn.began = turn.attempt = turn.answered = turn.completed = turn.isProven = false;
   turn.refused = turn.closed = turn.probed = turn.unanswered = turn.isOvertaken = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.disengaged = turn.asked = false;
-  turn.stalled = turn.resumed = turn.gaveUp = turn.isHttp2 = turn.isRetry = false;
+  turn.stalled = turn.resumed = turn.gaveUp = turn.isHttp2 = false;
+  turn.isLoginEmpty = turn.isNoGuess = turn.isExcused = false;
   turn.isSwollen = turn.withdrawn = turn.isRoutine = turn.isAwakened = false;
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;

@@ -28,6 +28,7 @@ type Symptom = {
 /** Most visitors of a web server do not log in, so a rush of real logins with their typos would look the same there. */
 const heardRefusals = (view: DataView, row: number): number =>
   get.presumedLogins(view, row) === LOGIN_DOUBT.inferred ||
+  get.presumedLogins(view, row) === LOGIN_DOUBT.repeated ||
   get.datagramLogins(view, row) === 1 ||
   WEB_PORTS.has(get.authPort(view, row))
     ? 0

@@ -4,8 +4,15 @@
  */
 import { PACKET, SPEECH } from '#proto/flow-batch.ts';
 import { intrusionCode } from '#proto/intrusions.ts';
-import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN, UNSEEN_LOGIN } from '#proto/web-logins.ts';
+import {
+  EMPTY_LOGIN,
+  LOGIN_IN_HEADER,
+  SENT_TO_LOGIN,
+  UNKNOWN_LOGIN,
+  UNSEEN_LOGIN,
+} from '#proto/web-logins.ts';
 import { hashOfLetters, lettersAt, webTextAt } from './letters.ts';
+import { isEmptySmbLogin } from './smb-login.ts';
 import { hashOfLine } from './speech.ts';
 
 const { offset: P } = PACKET;
@@ -187,6 +194,7 @@ const hashAt = (view: DataView, at: number, end: number, speech: number, text: s
   if (speech === SPEECH.webRequest) return ofRequest(text.slice(0, REQUEST_BYTES));
   if (speech === SPEECH.webAnswer || speech === SPEECH.webError) return keepsOut(text) ? 1 : 0;
   if (speech !== SPEECH.other) return 0;
+  if (isEmptySmbLogin(view, at, end)) return EMPTY_LOGIN;
   if (isQueueLogin(view, at, end))
     return ofBody(hashOfLetters(lettersAt(view, at, end, REQUEST_BYTES)));
   // A line without a password may still be a short body that ends in a newline.

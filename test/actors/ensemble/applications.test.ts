@@ -107,7 +107,7 @@ const tarpit = (line: Talk): void => {
   line.close('server');
 };
 const refusal = (reply: string) => (line: Talk) => {
-  line.say('client', 30, 'AUTH ');
+  line.say('client', 30, `AUTH ${Math.round(line.nowUs())}`);
   line.say('server', 40, reply);
   line.close('client');
 };

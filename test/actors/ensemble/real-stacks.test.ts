@@ -63,7 +63,7 @@ const ftpLogins = (count: number, openS = 0): Make =>
     line.say('server', 20, '220 FTP ready');
     line.say('client', 11, 'USER anna\r\n');
     line.say('server', 20, '331 Password');
-    line.say('client', 12, 'PASS abcde\r\n');
+    line.say('client', 12, `PASS ${Math.round(line.nowUs() % 9e4) + 1e4}\r\n`);
     line.say('server', 22, '530 Login incorrect.');
     line.wait(openS * 1e6);
     line.close('server');

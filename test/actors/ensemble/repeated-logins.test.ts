@@ -1,6 +1,6 @@
 /** A guesser has to change what it sends, and a program with an outdated password does not. Traffic and labels are generated. */
 import { expect, test } from 'vitest';
-import { threatsOf } from '#test/kit/traffic/staged.ts';
+import { incidentsOf, threatsOf } from '#test/kit/traffic/staged.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 
@@ -46,8 +46,9 @@ type Tries = {
 };
 
 /** Sixty refused logins, three a second, each in a connection of its own. */
-const threatsAfter = ({ port, messages, isStranger, server = () => 20, padding = 0 }: Tries) =>
-  threatsOf((scene: Scene) => {
+const tried =
+  ({ port, messages, isStranger, server = () => 20, padding = 0 }: Tries) =>
+  (scene: Scene): void => {
     const client = isStranger ? scene.outside() : scene.inside(30);
     for (let i = 0; i < 60; i += 1) {
       const atUs = scene.beganUs + i * 333_000;
@@ -59,7 +60,11 @@ const threatsAfter = ({ port, messages, isStranger, server = () => 20, padding =
       }
       line.close('client');
     }
-  });
+  };
+
+const threatsAfter = (tries: Tries) => threatsOf(tried(tries));
+const actionsAgainstStranger = async (tries: Tries): Promise<string[]> =>
+  (await incidentsOf(tried({ ...tries, isStranger: true }))).map(({ action }) => action);
 
 const SERVICES = [
   ['FTP', 21, ftp],
@@ -96,8 +101,13 @@ test('a mail client whose password is outdated at many servers is left alone', a
   expect(await threatsAfter({ port: 110, messages, server: (i) => 40 + i })).toEqual([]);
 });
 
-test('a stranger who repeats one login is still reported', async () => {
-  expect(await threatsAfter({ ...same, isStranger: true })).toEqual(['brute_force']);
+test.each([
+  ['repeats one login is only rate-limited', () => 0, 'rate_limit'],
+  ['tries each password twice is dropped', (i: number) => i >> 1, 'drop'],
+  ['repeats one login after four others is dropped', (i: number) => (i % 5 === 4 ? 0 : i), 'drop'],
+])('a stranger who %s', async (_, numberOf, action) => {
+  const messages = (i: number) => ftp('backup', `Winter${numberOf(i)}`);
+  expect(await actionsAgainstStranger({ port: 21, messages })).toEqual([action]);
 });
 
 test('a message that is too long to be compared may hide a new password', async () => {
@@ -124,4 +134,26 @@ test('logins that are repeated within one connection are compared one by one', a
     });
   expect(await inOne(() => 'Winter2026')).toEqual([]);
   expect(await inOne((i) => `Winter${i}`)).toEqual(['brute_force']);
+});
+
+/** The last message of an NTLM login (MS-NLMP, 2.2.1.3), whose responses have `bytes` each, and its refusal. */
+const smb = (version: 1 | 2, bytes: number, i: number): readonly string[] => {
+  const header = (status: string): string =>
+    version === 1
+      ? `\0\0\0\x60\xffSMB\x73${status}`.padEnd(64, '\0')
+      : `\0\0\0\x60\xfeSMB\x40\0\0\0${status}\x01`.padEnd(92, '\0');
+  const response = String.fromCharCode(bytes).padEnd(8, '\0');
+  const session = `session${i}`;
+  return [
+    `${header('\0\0\0\0')}NTLMSSP\0\x03\0\0\0${response}${response}${session}`,
+    header('\x6d\0\0\xc0'),
+  ];
+};
+
+test.each([1, 2] as const)('a login to SMB %d without a password is no guess', async (version) => {
+  const empty = { port: 445, messages: (i: number) => smb(version, 0, i) };
+  expect(await threatsAfter({ ...empty, server: (i) => 40 + (i % 3) })).toEqual([]);
+  expect(await actionsAgainstStranger(empty)).toEqual(['rate_limit']);
+  const messages = (i: number) => smb(version, 24, i);
+  expect(await threatsAfter({ port: 445, messages })).toEqual(['brute_force']);
 });

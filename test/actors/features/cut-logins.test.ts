@@ -57,9 +57,11 @@ test.each([
 });
 
 test('at other ports, failed logins are only inferred without their payload', () => {
-  const said = ['PASS secret\r\n', '530 Login incorrect.\r\n'];
-  expect(loginsOf(21, said, 1_600)).toEqual([10, LOGIN_DOUBT.none]);
-  expect(loginsOf(21, said, HEADERS_BYTES)).toEqual([10, LOGIN_DOUBT.inferred]);
+  const saying = (k: number): string[] => [`PASS secret${k}\r\n`, '530 Login incorrect.\r\n'];
+  const frames = Array.from({ length: 10 }, (_, k) => framesOf([50_000 + k, 21], saying(k))).flat();
+  expect(loginsIn(frames, 1_600)).toEqual([10, LOGIN_DOUBT.none]);
+  expect(loginsIn(frames, HEADERS_BYTES)).toEqual([10, LOGIN_DOUBT.inferred]);
+  expect(loginsOf(21, saying(0), 1_600)).toEqual([10, LOGIN_DOUBT.repeated]);
 });
 
 test.each([1, 2, 3])('%i bytes of a longer payload say no more than the headers', (bytes) => {

@@ -3,7 +3,7 @@ import { putLogin } from '#actors/telemetry/capture/login-form.ts';
 import { hashOfLine, speechAt } from '#actors/telemetry/capture/speech.ts';
 import { PACKET } from '#proto/flow-batch.ts';
 import { type Intrusion, intrusionCode } from '#proto/intrusions.ts';
-import { isKnownLogin, UNSEEN_LOGIN } from '#proto/web-logins.ts';
+import { EMPTY_LOGIN, isKnownLogin, UNSEEN_LOGIN } from '#proto/web-logins.ts';
 
 /** Returns the packet record for a segment with this text, with the fields that concern logins filled in. */
 const recordOf = (text: string, intrusion?: Intrusion): DataView => {
@@ -60,6 +60,19 @@ test.each(['log=admin&pwd=1234\r\n', '{"user":"admin","password":"1234"}\n'])(
     expect(loginOf(body)).toBe(loginOf(post(body.trim())));
   },
 );
+
+test('the login of smbclient -N has no password, but one that is cut off may have', () => {
+  const header = `\0\0\0\xfe\xfeSMB\x40\0\x01\0\0\0\0\0\x01\0`.padEnd(104, '\0');
+  const login = (lm: string, nt: string): string =>
+    `${header}NTLMSSP\0\x03\0\0\0${lm}\0${lm}\0X\0\0\0${nt}\0`;
+  expect([login('\0', '\0'), login('\x01', '\0')].map((one) => loginOf(one))).toEqual([
+    EMPTY_LOGIN,
+    EMPTY_LOGIN,
+  ]);
+  expect([login('\x18', '\0'), login('\0', '\x18')].map((one) => loginOf(one))).toEqual([0, 0]);
+  const whole = login('\0', '\0');
+  for (let end = 0; end < whole.length; end += 1) expect(loginOf(whole.slice(0, end))).toBe(0);
+});
 
 test('whoever breaks in by a login does not guess', () => {
   expect(loginOf(post("log=a'+or+1=1--&pwd=b"), 'queries')).toBe(0);

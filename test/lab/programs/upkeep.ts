@@ -11,6 +11,7 @@ import {
   PASSWORD,
   postgres,
   type Service,
+  samba,
   USER,
   vsftpd,
   write,
@@ -32,6 +33,13 @@ const health = chore('database-health', ['mysqladmin'], [mariadb], (site) => {
   const host = site.host('inside');
   const words = ['mysqladmin', '--no-defaults', '-h', SERVER, 'ping'];
   return () => repeat(site, { times: 20, lanes: 1, pauseMs: 2_000 }, () => host.succeed(words));
+});
+
+/** A script lists a file server's shares. The client is refused under its user's name, and then logs in anonymously. */
+const shares = chore('share-lists', ['smbclient'], [samba], (site) => {
+  const host = site.host('inside');
+  const words = ['smbclient', '-s', '/dev/null', '-N', '-L', SERVER];
+  return () => repeat(site, { times: 30, lanes: 1, pauseMs: 200 }, () => host.succeed(words));
 });
 
 /** Somebody tries whether large packets get through. */
@@ -143,6 +151,7 @@ const checks = chore('half-open-checks', ['haproxy'], [containers], (site) => {
 export const UPKEEP_TRIALS: readonly Trial[] = [
   keys,
   health,
+  shares,
   largePings,
   films,
   searchList,
