@@ -143,7 +143,7 @@ export const SPEECH = {
   webError: 7,
   /** A remote desktop: RDP or VNC. */
   desktop: 8,
-  /** An LDAP server accepts a login. */
+  /** An LDAP or mail server accepts a login. */
   welcome: 9,
   /** A server reports a failed login in plain text, in a protocol whose refusal codes are not known. */
   denial: 10,

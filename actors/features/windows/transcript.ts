@@ -3,7 +3,7 @@
  * whether a refused login repeats an earlier one, without knowing the protocol. The user name is kept apart, to go with the next password.
  */
 import { SPEECH } from '#proto/flow-batch.ts';
-import { LOGIN_IN_HEADER } from '#proto/web-logins.ts';
+import { isKnownLogin, LOGIN_IN_HEADER } from '#proto/web-logins.ts';
 import { type Connections, E, HALF_BITS, LOW_HALF } from './conversation.ts';
 import type { Segment } from './segment.ts';
 import { pair } from './sketch.ts';
@@ -43,7 +43,7 @@ export const transcribe = ({ words }: Connections, at: number, p: Segment): numb
   const named = p.userHash || p.clientHash;
   const next = named === 0 ? 0 : shortened(named, NAME_MASK);
   words[at + E.transcript] = (next << HALF_BITS) | messages;
-  if (name === 0 || p.clientHash === 0) return p.clientHash;
+  if (name === 0 || !isKnownLogin(p.clientHash)) return p.clientHash;
   return (pair(name, p.clientHash) & ~LOGIN_IN_HEADER) >>> 0;
 };
 

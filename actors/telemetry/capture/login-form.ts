@@ -174,10 +174,17 @@ const PACKED =
 const LINE_BYTES_MAX = 120;
 const LINE_END = 0x0a;
 
+/** A response of CRAM-MD5 (RFC 2195, 2), which changes with each challenge even for the same password. */
+const CRAM_RESPONSE = / [\da-f]{32}$/;
+
 const passwordAt = (view: DataView, at: number, end: number): number => {
   const line = lettersAt(view, at, end, LINE_BYTES_MAX);
-  const [, password] = PASSWORD.exec(line) ?? PACKED.exec(line) ?? [];
-  return password === undefined ? 0 : hashOfLetters(password);
+  const [, password] = PASSWORD.exec(line) ?? [];
+  if (password !== undefined) return ofBody(hashOfLetters(password));
+  const [, packed] = PACKED.exec(line) ?? [];
+  if (packed === undefined) return 0;
+  const isResponse = CRAM_RESPONSE.test(Buffer.from(packed, 'base64').toString('latin1'));
+  return isResponse ? UNKNOWN_LOGIN : ofBody(hashOfLetters(packed));
 };
 
 const isLine = (view: DataView, at: number, end: number): boolean =>
@@ -199,7 +206,7 @@ const hashAt = (view: DataView, at: number, end: number, speech: number, text: s
     return ofBody(hashOfLetters(lettersAt(view, at, end, REQUEST_BYTES)));
   // A line without a password may still be a short body that ends in a newline.
   const password = isLine(view, at, end) ? passwordAt(view, at, end) : 0;
-  if (password !== 0) return ofBody(password);
+  if (password !== 0) return password;
   if (isForm(view, at, end)) return ofBody(credentialsOf(lettersAt(view, at, end, REQUEST_BYTES)));
   if (!isDocument(view, at, end)) return 0;
   return ofBody(ofDocument(lettersAt(view, at, end, REQUEST_BYTES)));

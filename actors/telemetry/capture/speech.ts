@@ -25,6 +25,12 @@ const ERROR = /^(?:(?:430|53[04])[ -]|-ERR|[\w.]{1,12} NO )/;
 const OF_LOGIN =
   /\[AUTH|(?:log-?[io]n|auth\w*|password) (?:fail|incorrect|auth|error|unsucc)|(?:invalid|bad|wrong|incorrect) (?:log|user|pass|cred)|cannot log|access denied|^530 permission/i;
 const ERROR_BYTES = 80;
+/** Replies by which mail servers accept a command (RFC 4954, 1939, 9051). ADMITS checks whether that was a login. */
+const SUCCESS = /^(?:235[ -]|\+OK \D|[\w.]{1,12} OK |\* CAPABILITY )/;
+const ADMITS =
+  /^235|^(?:\* [^\r]*\r\n)?(?:\+|[\w.]{1,12} )OK [^\r]*?(?:logged [io]n|(?:login|authenticat\w{1,3}) (?:completed|succe|ok)|mailbox locked)/i;
+/** An IMAP server may list its capabilities first. */
+const SUCCESS_BYTES = 768;
 /** Enough bytes for the headers of an HTTP authentication challenge. */
 const CHALLENGE_BYTES = 768;
 /** Excludes authentication challenges, timeouts and rate limits, none of which means that the request itself was wrong. */
@@ -200,6 +206,8 @@ export const speechAt = (view: DataView, at: number, end: number): number => {
   if (ERROR.test(words)) {
     return OF_LOGIN.test(lettersAt(view, at, end, ERROR_BYTES)) ? SPEECH.refusal : SPEECH.error;
   }
+  if (SUCCESS.test(words) && ADMITS.test(lettersAt(view, at, end, SUCCESS_BYTES)))
+    return SPEECH.welcome;
   if (WEB_ERROR.test(words)) return SPEECH.webError;
   // Cameras use RTSP, which authenticates like HTTP (RFC 7826, 19).
   if (words.startsWith('HTTP/1.') || words.startsWith('RTSP/1.0 2')) return SPEECH.webAnswer;

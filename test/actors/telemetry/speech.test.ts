@@ -119,6 +119,8 @@ test('any bytes, cut anywhere, give one of the answers', () => {
     '',
     '530',
     'HTTP/1.1 ',
+    '* CAPABILITY ',
+    'a OK ',
     'E\0\0',
     '\0\0\0\x49\xfeSMB',
     '\x01\0\0\x02\xff',

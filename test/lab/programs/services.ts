@@ -1,4 +1,5 @@
 /** Debian's servers, set up to run in the foreground with only the site's files and one user. */
+import { hash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { until } from '#test/kit/actors/system.ts';
@@ -133,25 +134,22 @@ const dovecot = (
   protocol: 'imap' | 'pop3' | 'submission',
   listener: string,
   usual: number,
-  mechanism = 'plain',
+  mechanisms = 'plain',
 ): Service => ({
   port: usual,
   programs: ['dovecot', 'openssl'],
   prepare: async (site, port) => {
     const { keystore } = await makeCertificates(site.folder);
     const home = await own(site, 'mail');
-    const users = settings(
-      site,
-      'users',
-      `${USER}:{PLAIN}${PASSWORD}:${NOBODY}:${NOBODY}::${home}`,
-    );
+    const hashed = `{SHA512}${hash('sha512', PASSWORD, 'base64')}`;
+    const users = settings(site, 'users', `${USER}:${hashed}:${NOBODY}:${NOBODY}::${home}`);
     const file = settings(
       site,
       'dovecot.conf',
       ...[`protocols = ${protocol}`, `listen = ${SERVER}`, 'log_path = /dev/stderr'],
       ...['base_dir = /run/dovecot', 'state_dir = /run/dovecot', 'disable_plaintext_auth = no'],
       ...[`ssl_cert = <${keystore}`, `ssl_key = <${keystore}`, 'mail_location = maildir:~/box'],
-      `auth_mechanisms = ${mechanism}`,
+      `auth_mechanisms = ${mechanisms}`,
       ...[`hostname = mail.${DOMAIN}`, 'submission_relay_host = 127.0.0.1'],
       ...['passdb', 'userdb'].map((kind) => `${kind} {\ndriver = passwd-file\nargs = ${users}\n}`),
       `service ${protocol}-login {\ninet_listener ${listener} {\nport = ${port}\n}\n}`,
@@ -160,6 +158,8 @@ const dovecot = (
   },
 });
 export const imap = dovecot('imap', 'imap', 143);
+/** Offers CRAM-MD5, which always fails because the password is stored as a hash. */
+export const imapWithCram = dovecot('imap', 'imap', 143, 'cram-md5 plain');
 export const imaps = dovecot('imap', 'imaps', 993);
 export const pop3 = dovecot('pop3', 'pop3', 110);
 export const submission = dovecot('submission', 'submission', 587);

@@ -6,6 +6,7 @@ import {
   DOMAIN,
   dnsmasq,
   http,
+  imapWithCram,
   mariadb,
   openssh,
   PASSWORD,
@@ -40,6 +41,18 @@ const shares = chore('share-lists', ['smbclient'], [samba], (site) => {
   const host = site.host('inside');
   const words = ['smbclient', '-s', '/dev/null', '-N', '-L', SERVER];
   return () => repeat(site, { times: 30, lanes: 1, pauseMs: 200 }, () => host.succeed(words));
+});
+
+/** A mail client with the right password is refused in every session, before it falls back to a plain login. */
+const fallback = chore('mail-fallback', ['fetchmail'], [imapWithCram], (site) => {
+  const host = site.host(site.rng.pick(['inside', 'outside']));
+  const account = `poll ${SERVER} proto imap user ${USER} pass ${PASSWORD} sslproto ""\n`;
+  const words = ['fetchmail', '-c', '-f', write(site, 'fetchmailrc', account, 0o600)];
+  return () =>
+    repeat(site, { times: 24, lanes: 4, pauseMs: 500 }, async (turn) => {
+      const { stdout, stderr } = await host.run([...words, '--pidfile', `pid-${turn}`]);
+      if (!/No mail for/.test(stdout + stderr)) throw new Error(`fetchmail: ${stdout}${stderr}`);
+    });
 });
 
 /** Somebody tries whether large packets get through. */
@@ -152,6 +165,7 @@ export const UPKEEP_TRIALS: readonly Trial[] = [
   keys,
   health,
   shares,
+  fallback,
   largePings,
   films,
   searchList,
