@@ -40,6 +40,9 @@ const ssh: Guesses = (rng, line, tries) => {
   }
 };
 
+/** Four digits that make each guess a new one. They come from the clock, so that they use up none of the seed's numbers. */
+const guessOf = (line: Talk): string => `${1_000 + (Math.round(line.nowUs()) % 9_000)}`;
+
 /** A line-based protocol: the server's greeting, then commands and a refusal for each guess. */
 const lines =
   (
@@ -55,7 +58,7 @@ const lines =
         line.say('server', answer.length + rng.between(2, 30), answer);
       }
       const [ask] = steps.at(-1)!;
-      line.say('client', ask.length + rng.between(4, 22), ask);
+      line.say('client', ask.length + rng.between(4, 22), ask + guessOf(line));
       line.wait(spread(rng, 10_000, 2e6));
       line.say('server', refusal.length + rng.between(2, 24), refusal);
     }
@@ -130,7 +133,7 @@ const vnc: Guesses = (rng, line) => {
 
 const mysql: Guesses = (rng, line) => {
   line.say('server', rng.between(78, 110), '\x4a\0\0\0\x0a');
-  line.say('client', rng.between(70, 220), '\x55\0\0\x01');
+  line.say('client', rng.between(70, 220), `\x55\0\0\x01${guessOf(line)}`);
   line.say('server', rng.between(60, 90), '\x48\0\0\x02\xff\x15\x04#28000Access');
 };
 
