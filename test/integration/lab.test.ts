@@ -52,7 +52,7 @@ describe.skipIf(!isRoot || !hasPrograms('ip', 'ping', 'dumpcap', 'nmap', 'sshd',
       await until(() => namespacesOf(pid).length === 3);
       const servers = run('ip', 'netns', 'pids', `cm${pid}-lab0`).trim().split('\n');
       lab.signal('SIGINT');
-      expect((await lab.done).code).toBe(1);
+      expect((await lab.done).code).toBe(130);
       expect([namespacesOf(pid), readdirSync(captures)]).toEqual([[], []]);
       await until(() => !servers.some((server) => isAlive(Number(server))));
     });

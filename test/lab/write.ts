@@ -7,6 +7,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { isRoot } from '#test/kit/machine/namespaces.ts';
+import { exitOnSignals } from '../../bench/kit/interruption.ts';
 import { actOut, missingFor, TRIALS } from './programs/trials.ts';
 import { captureBytes, fileOf, SCENARIOS, SPLITS, type Split } from './scenarios.ts';
 
@@ -54,8 +55,7 @@ const write = ({ folder, split, variants, only }: Order): void => {
 const act = async ({ folder, split, variants, only }: Order): Promise<void> => {
   const trials = chosen(TRIALS, only);
   if (!isRoot) throw new Error('--programs makes network namespaces, which takes root');
-  // Dying from a signal would skip the exit handler that removes the namespaces.
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
+  exitOnSignals();
   const runs = trials.flatMap((trial) => {
     const missing = missingFor(trial);
     if (missing.length === 0) return variants.map((variant) => ({ trial, variant }));
