@@ -18,7 +18,7 @@ const SPACE = 0x20;
 const namesUser = (view: DataView, at: number, bytes: number): boolean =>
   bytes > 5 && (view.getUint32(at) | LOWER_CASE) === USER && view.getUint8(at + 4) === SPACE;
 
-/** FNV-1a; never 0. */
+/** The same as `hashOfLetters`, without decoding the bytes first, which would take most of the time. */
 const hashAt = (view: DataView, at: number, end: number): number => {
   let hash = 0x811c9dc5;
   for (let i = at; i < end; i += 1) hash = Math.imul(hash ^ view.getUint8(i), 0x01000193);

@@ -180,12 +180,13 @@ const tcp = (frame: Frame, end: number, out: DataView, base: number): void => {
     if (speech === SPEECH.webRequest) {
       out.setUint8(base + P.unfinished, unfinishedOf(text, upper.bytes));
     }
-    if (speech === SPEECH.other && !isAnswer(out, base) && !isDns(out, base))
+    if (isDns(out, base)) {
+      // Over TCP the length of the message comes first (RFC 1035, 4.2.2).
+      putQuestion(view, payloadAt + 2, kept, out, base);
+      putTcpAddresses(view, payloadAt + 2, kept, out, base);
+    } else if (speech === SPEECH.other && !isAnswer(out, base)) {
       putMessage(view, payloadAt, upper.bytes, kept, out, base);
-    if (!isDns(out, base)) return;
-    // Over TCP the length of the message comes first (RFC 1035, 4.2.2).
-    putQuestion(view, payloadAt + 2, kept, out, base);
-    putTcpAddresses(view, payloadAt + 2, kept, out, base);
+    }
   }
 };
 

@@ -5,7 +5,15 @@
 import { CLUE } from '#proto/clues.ts';
 import { lettersAt } from './letters.ts';
 import { isProgramAt } from './program.ts';
-import { RPC_5_0, SMB1, SMB2, SMB2_COMMAND_AT, SMB2_CONTROL, SMB2_WRITE } from './smb.ts';
+import {
+  RPC_5_0,
+  SMB1,
+  SMB1_COMMAND_AT,
+  SMB2,
+  SMB2_COMMAND_AT,
+  SMB2_CONTROL,
+  SMB2_WRITE,
+} from './smb.ts';
 
 const REQUEST = 0;
 const BIND = 11;
@@ -103,7 +111,7 @@ const SMB1_BYTES = 180;
 const CALL = Buffer.from('0500000310000000', 'hex');
 
 const ofOldShare = (view: DataView, at: number, end: number): number => {
-  const command = view.getUint8(at + 8);
+  const command = view.getUint8(at + SMB1_COMMAND_AT);
   const isOpened = command === SMB1_CREATE;
   if (!isOpened && !SMB1_CARRIES.has(command)) return 0;
   const to = Math.min(end, at + SMB1_BYTES);

@@ -1,11 +1,10 @@
 /** Recognises SMB logins without a password. Samba's clients try one under the user's name before they log in anonymously. */
 import { lettersAt } from './letters.ts';
-import { SMB1, SMB2, SMB2_COMMAND_AT } from './smb.ts';
+import { SMB1, SMB1_COMMAND_AT, SMB2, SMB2_COMMAND_AT } from './smb.ts';
 
-/** The commands that set up a session (MS-SMB2, 2.2.5; MS-CIFS, 2.2.4.53). The offset includes the NetBIOS length. */
+/** The commands that set up a session (MS-SMB2, 2.2.5; MS-CIFS, 2.2.4.53). */
 const SMB2_SETUP = 1;
 const SMB1_SETUP = 0x73;
-const SMB1_COMMAND_AT = 8;
 
 /** The start of NTLM's AUTHENTICATE_MESSAGE (MS-NLMP, 2.2.1.3), and the offsets of the lengths of its two responses. */
 const AUTHENTICATE = 'NTLMSSP\0\x03\0\0\0';

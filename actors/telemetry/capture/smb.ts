@@ -3,7 +3,8 @@
 /** The magic numbers of both SMB versions, which follow the NetBIOS length. */
 export const SMB1 = 0xff534d42;
 export const SMB2 = 0xfe534d42;
-/** This offset includes the NetBIOS length. */
+/** These offsets include the NetBIOS length. */
+export const SMB1_COMMAND_AT = 8;
 export const SMB2_COMMAND_AT = 16;
 export const SMB2_WRITE = 9;
 export const SMB2_CONTROL = 11;
