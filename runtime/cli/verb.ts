@@ -6,6 +6,7 @@ import type { ControlClient } from '#runtime/control/control.ts';
 import { type OptionKinds, type Parsed, readArguments } from './arguments.ts';
 import { type CliIo, type Command, EXIT, failure, refuse } from './command.ts';
 import { connectNode, dataDirOf, faultText, NODE_USAGE } from './running-node.ts';
+import { onStopSignals } from './stop-signals.ts';
 
 /** The terminal of an interactive user. */
 export type Keyboard = {
@@ -49,19 +50,14 @@ const WHERE = { data: { type: 'string', multiple: true }, node: { type: 'string'
 
 const isTerminal = (): boolean => process.stdout.isTTY === true && process.stdin.isTTY === true;
 
-/** Turns Ctrl-C into an abort signal, so that the process does not die in the middle of its output. */
+/** The exit code that shells report for SIGINT. */
+const INTERRUPTED = 130;
+
+/** Turns Ctrl-C into an abort signal, so that the process does not die in the middle of its output. A second press ends it. */
 const interruption = (): { readonly signal: AbortSignal; readonly end: () => void } => {
   const abort = new AbortController();
-  const stop = (): void => abort.abort();
-  process.once('SIGINT', stop);
-  process.once('SIGTERM', stop);
-  return {
-    signal: abort.signal,
-    end: () => {
-      process.off('SIGINT', stop);
-      process.off('SIGTERM', stop);
-    },
-  };
+  const end = onStopSignals({ drain: () => abort.abort(), force: () => process.exit(INTERRUPTED) });
+  return { signal: abort.signal, end };
 };
 
 const ask = async (

@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { onStopSignals } from '#runtime/cli/stop-signals.ts';
 import { KAFKA_VERSIONS, provideKafka } from './broker.ts';
 import { USER } from './properties.ts';
 
@@ -38,8 +39,7 @@ Try it:
     await broker.stop();
     process.exit(0);
   };
-  process.once('SIGINT', () => void stop());
-  process.once('SIGTERM', () => void stop());
+  onStopSignals({ drain: () => void stop(), force: () => void broker.kill() });
   await broker.ended();
   if (stopping) return;
   console.error(`the broker ended by itself: ${path.join(folder, 'broker.log')} says why`);

@@ -63,6 +63,19 @@ test('trace shows messages as they pass, within a count, and says what it left o
   expect(both.stdout).toMatch(/\(timer\) -> tick:ticker {2}tick/);
 });
 
+test('trace prints its messages after a Ctrl-C that the launcher passes on a second time', async () => {
+  const others = process.rawListeners('SIGINT');
+  const own = () => process.rawListeners('SIGINT').find((one) => !others.includes(one));
+  const tracing = ask('trace', '-o', 'json');
+  (await until(own))('SIGINT');
+  // Without a listener, the second signal would end the process.
+  expect(own()).toBeDefined();
+  own()!('SIGINT');
+  const { code, stdout } = await tracing;
+  expect([code, JSON.parse(stdout)]).toMatchObject([0, { messages: expect.any(Array) }]);
+  expect(own()).toBeUndefined();
+});
+
 test('a live trace ends with its connection, as when its command is killed or feeds head', async () => {
   const [gone, next] = [await connectControl(dataDir), await connectControl(dataDir)];
   const taps: number[] = [];
