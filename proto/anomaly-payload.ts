@@ -58,7 +58,11 @@ export const anomalyPayloadSchema = z.object({
   packets: count,
   bytes: count,
   engines: z.array(engineSchema).max(ENGINES_MAX).describe('those that did not abstain'),
-  thresholds: z.record(z.string(), z.number()).describe('what the confidence had to pass'),
+  thresholds: z
+    .record(z.string(), z.number())
+    .describe(
+      "`confidence`: what the engines' score had to pass; `ceiling`, if present: to what the confidence was limited",
+    ),
   previous: z.string().max(128).describe('id of the anomaly that this one grows from, or empty'),
   capture: z.object({
     source: name.describe('kind of the telemetry source'),
@@ -72,6 +76,14 @@ export const anomalyPayloadSchema = z.object({
 });
 
 export type AnomalyPayload = z.output<typeof anomalyPayloadSchema>;
+
+/** The engines' weighted mean, if the confidence was limited to less. Otherwise the confidence is that mean. */
+export const uncappedScoreOf = (payload: AnomalyPayload): number | undefined => {
+  const { confidence, thresholds, engines } = payload;
+  if (thresholds.ceiling === undefined) return undefined;
+  const mean = engines.reduce((sum, { score, weight }) => sum + score * weight, 0);
+  return mean > confidence ? Math.min(1, Math.round(mean * 1e6) / 1e6) : undefined;
+};
 
 /** The bytes to hash and sign. */
 export const encodeAnomalyPayload = (payload: AnomalyPayload): Uint8Array =>

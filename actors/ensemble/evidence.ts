@@ -6,6 +6,7 @@ import { encodeEvidenceBlob } from '#proto/evidence-blob.ts';
 import { type Cidr, contains, parseIp } from '#proto/ip.ts';
 import type { JsonObject } from '#proto/json.ts';
 import { ALL_PORTS } from './attack-vectors.ts';
+import { CEILING, isCapped } from './ceiling.ts';
 import type { EnsembleConfig } from './config.ts';
 import { countsOf } from './counts.ts';
 import { accusersOf, type Incident, isDroppable, sourceOf } from './incident.ts';
@@ -136,11 +137,12 @@ export const tellingOf = (
       telling: incident.tellings,
     },
   );
+  const hasCeiling = isCapped(incident, subject, vote);
   const payload = {
     type: vote.threat,
     source: config.name,
     severity: incident.severity,
-    confidence: vote.confidence,
+    confidence: hasCeiling ? CEILING : vote.confidence,
     model_version: modelVersionOf(models),
     src_ip: shown(source),
     dst_ip: shown(target),
@@ -153,7 +155,7 @@ export const tellingOf = (
     packets: counts.packets,
     bytes: counts.bytes,
     engines,
-    thresholds: { confidence: vote.threshold },
+    thresholds: { confidence: vote.threshold, ...(hasCeiling && { ceiling: CEILING }) },
     capture: { source: config.capture.source, path: config.capture.path },
     evidence_hash: hex(crypto.sha256(evidence)),
   };

@@ -86,7 +86,7 @@ export const accusesFrom = (engine: Engine, threat: Threat): number =>
   engine === 'rules' && isDenial(threat) ? FLOOD_RULE_FROM : ACCUSES_FROM;
 
 /** In a server's window, `math` sees only that the traffic has risen. That is no evidence against a client while the server copes. */
-const isHarmlessRise = (engine: Engine, subject: Subject): boolean =>
+export const isHarmlessRise = (engine: Engine, subject: Subject): boolean =>
   engine === 'math' && subject.isCoping === true;
 
 /** Whether the engine's score is no evidence against the source, although it counts for the report. */

@@ -58,6 +58,8 @@ export type Subject = {
   readonly hasOnlyExploits?: boolean;
   /** The failed logins are uncertain: they may be short sessions of a program, or be caused by an outdated password. */
   readonly isPresumed?: boolean;
+  /** The source has logged in there lately, or keeps repeating one login. */
+  readonly mayBeOutdated?: boolean;
   /** Several clients use the source's address: a NAT, a proxy, a resolver. */
   readonly isShared?: boolean;
   /** Another machine may have forged the evidence against the source. It is reported, but does not count towards a drop. */
@@ -269,6 +271,7 @@ const hostSubject = (view: DataView, row: number): Subject => {
   const isMain = isSource ? hasSoleReceiver(view, row) : hasSoleSender(view, row);
   const busiest = peers < 10 && !isNobody(peer) ? nameAt(view, row * size + offset.topPeer) : '';
   const other = isMain ? busiest : '';
+  const doubt = get.presumedLogins(view, row);
   return {
     kind: 'window',
     spanMs: get.spanMs(view, row),
@@ -281,7 +284,8 @@ const hostSubject = (view: DataView, row: number): Subject => {
     hasOtherPeers: peers > 1,
     hasOnlyExploits: hasOnlyExploits(view, row),
     hasSwollenEchoes: get.swollenEchoes(view, row) > 0,
-    isPresumed: get.presumedLogins(view, row) !== LOGIN_DOUBT.none,
+    isPresumed: doubt !== LOGIN_DOUBT.none,
+    mayBeOutdated: doubt === LOGIN_DOUBT.outdated || doubt === LOGIN_DOUBT.repeated,
     isShared: get.sharedSource(view, row) === 1,
     isForgeable: get.forgeableSource(view, row) === 1,
     isCoping: copes(view, row),

@@ -39,6 +39,8 @@ export type Anomaly = {
   readonly dstIp: string;
   readonly severity: number;
   readonly confidence: number;
+  /** The engines' score, if the confidence was limited to less. Thresholds apply to the score. */
+  readonly score?: number;
   readonly detectedAtMs: number;
   state: LifecycleState;
   readonly transitions: Transition[];
@@ -49,7 +51,7 @@ export type Anomaly = {
 };
 
 /** An anomaly as the API shows it. */
-export type AnomalyView = Omit<Anomaly, 'admittedBy' | 'rejectedBy' | 'committedBy'> & {
+export type AnomalyView = Omit<Anomaly, 'admittedBy' | 'rejectedBy' | 'committedBy' | 'score'> & {
   readonly validators: {
     readonly admitted: number;
     readonly rejected: number;
@@ -62,7 +64,7 @@ export type AnomalyView = Omit<Anomaly, 'admittedBy' | 'rejectedBy' | 'committed
 };
 
 export const viewOf = (anomaly: Anomaly): AnomalyView => {
-  const { admittedBy, rejectedBy, committedBy, ...rest } = anomaly;
+  const { admittedBy, rejectedBy, committedBy, score: _, ...rest } = anomaly;
   return {
     ...rest,
     // Earlier releases stored these at any length.

@@ -1,6 +1,7 @@
 /** Applies each record of the bus to feedback's state, after checking its signature and its sender's role. */
 
 import { HARMS_CLIENTS, isOfBadCopy } from '#proto/ack-codes.ts';
+import { parseAnomalyPayload, uncappedScoreOf } from '#proto/anomaly-payload.ts';
 import { hex } from '#proto/bytes.ts';
 import { holds } from '#proto/lru.ts';
 import { rolesBy } from '#proto/roles.ts';
@@ -90,6 +91,13 @@ const textOf = (payload: Uint8Array, field: string): string => {
   return typeof value === 'string' ? value : '';
 };
 
+/** A valid anomaly of another implementation may have a payload that is not of our kind, and then has only its confidence. */
+const scoreIn = (payload: Uint8Array): Pick<Anomaly, 'score'> => {
+  const parsed = parseAnomalyPayload(payload);
+  const score = parsed.ok ? uncappedScoreOf(parsed.value) : undefined;
+  return score === undefined ? {} : { score };
+};
+
 const published = (state: State, record: BusRecord, fx: Fx, atMs: number): void => {
   const { crypto, roles } = state;
   const verified = verifyDetection(record.value, { crypto, roleOf: rolesBy(roles!) });
@@ -106,6 +114,7 @@ const published = (state: State, record: BusRecord, fx: Fx, atMs: number): void 
     dstIp: shortText(textOf(event.payload, 'dst_ip')),
     severity: event.severity,
     confidence: event.confidence,
+    ...scoreIn(event.payload),
     detectedAtMs,
     state: 'PUBLISHED',
     transitions: [

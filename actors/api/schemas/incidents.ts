@@ -81,7 +81,11 @@ const explanation = z
       }),
     ),
     confidence: z.number().nullable(),
-    threshold: z.number().nullable().describe('The confidence that was needed to report it'),
+    threshold: z.number().nullable().describe("The engines' score that was needed to report it"),
+    ceiling: z
+      .strictObject({ score: z.number().min(0).max(1), text: z.string() })
+      .nullable()
+      .describe("The engines' score, and why the confidence is lower; null if it is not"),
     calibration: calibration
       .extend({ text: z.string() })
       .nullable()

@@ -9,6 +9,7 @@ import { COUNTED_AT } from '../flow-times.ts';
 import { type Action, actionsOf, type Site } from './actions.ts';
 import { agentsOf } from './agents.ts';
 import { accusersIn, alternativesOf } from './alternatives.ts';
+import { type Ceiling, ceilingOf } from './ceiling-words.ts';
 import { committeeOf } from './committee.ts';
 import { endWords } from './ends.ts';
 import { figure, lasting, moment, percent } from './figures.ts';
@@ -57,6 +58,8 @@ export type Explanation = {
   /** The confidence and the threshold for a report; null if unknown. */
   readonly confidence: number | null;
   readonly threshold: number | null;
+  /** Why the confidence is lower than the engines' score; null if it is not. */
+  readonly ceiling: Ceiling | null;
   /** How often such incidents were right on this network; null while too few have been judged. */
   readonly calibration:
     | (NonNullable<KnownAnomaly['calibration']> & { readonly text: string })
@@ -197,6 +200,7 @@ export const explain = (known: Known, site: Site | undefined): Explanation => {
     engines: payload === undefined ? [] : judgementsOf(payload),
     confidence: payload?.confidence ?? anomaly?.confidence ?? null,
     threshold: payload?.thresholds.confidence ?? null,
+    ceiling: payload === undefined ? null : ceilingOf(payload),
     calibration: calibrationOf(anomaly),
     alternatives: alternatives.texts,
     committee: committeeOf(known, payload),

@@ -38,7 +38,7 @@ const section = (title: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  ${line}`)];
 
 export const explanationText = (of: Explanation): string => {
-  const { confidence, threshold, calibration } = of;
+  const { confidence, threshold, ceiling, calibration } = of;
   const sure =
     confidence === null || threshold === null
       ? []
@@ -50,7 +50,7 @@ export const explanationText = (of: Explanation): string => {
     ...section('Which packets show it', of.packets === null ? [] : packetLines(of.packets)),
     ...section('What the engines said', of.engines.flatMap(judgementLines)),
     ...section('What decided it', [
-      ...sure,
+      ...(ceiling ? [ceiling.text] : sure),
       ...(calibration ? [calibration.text] : []),
       ...of.alternatives,
     ]),

@@ -2,7 +2,9 @@
  * How often incidents of one threat are right on this network, by their confidence: isotonic regression over bands of confidence,
  * by pooling adjacent violators (Zadrozny and Elkan 2002). Pure functions.
  */
-import type { Judged } from './raise.ts';
+
+/** A verdict on an incident, with the confidence that was reported. */
+type Verdict = { readonly confidence: number; readonly isRight: boolean };
 
 /** Most incidents have a confidence near 1, so the bands are narrower there. */
 const EDGES = [0, 0.7, 0.8, 0.9, 0.95, 0.99, 1] as const;
@@ -24,7 +26,7 @@ export type Band = {
 const covers = ({ from, to }: Pick<Band, 'from' | 'to'>, confidence: number): boolean =>
   confidence >= from && (confidence < to || to === 1);
 
-const bandOf = (verdicts: readonly Judged[], from: number, to: number): Band | undefined => {
+const bandOf = (verdicts: readonly Verdict[], from: number, to: number): Band | undefined => {
   const own = verdicts.filter(({ confidence }) => covers({ from, to }, confidence));
   const judged = own.length;
   if (judged === 0) return undefined;
@@ -35,7 +37,7 @@ const bandOf = (verdicts: readonly Judged[], from: number, to: number): Band | u
 };
 
 /** The bands that have enough verdicts, lowest first. A higher band never has a lower probability. */
-export const calibrationOf = (verdicts: readonly Judged[]): readonly Band[] => {
+export const calibrationOf = (verdicts: readonly Verdict[]): readonly Band[] => {
   const bands: Band[] = [];
   for (let k = 1; k < EDGES.length; k += 1) {
     let band = bandOf(verdicts, EDGES[k - 1]!, EDGES[k]!);

@@ -6,6 +6,7 @@ import type { Judged } from './raise.ts';
 const ADDRESSES_MAX = 500;
 
 const INCIDENT = `json_extract(a.body, '$.confidence') AS confidence,
+  coalesce(json_extract(a.body, '$.score'), json_extract(a.body, '$.confidence')) AS score,
   coalesce(nullif(json_extract(a.body, '$.srcIp'), ''), json_extract(a.body, '$.dstIp')) AS address`;
 
 /** The newest verdict on each address. CROSS JOIN keeps SQLite from reading all anomalies in search of the few with a verdict. */
@@ -23,8 +24,8 @@ const HARMED = `
     AND NOT EXISTS (SELECT 1 FROM judgements j WHERE j.anomaly = a.id)
   GROUP BY address ORDER BY atMs DESC LIMIT ${ADDRESSES_MAX}`;
 
-type Row = { readonly confidence: number; readonly address: string; readonly word: string };
-type Outcome = Judged & { readonly address: string };
+type Row = Omit<Outcome, 'isRight'> & { readonly word: string };
+type Outcome = Judged & { readonly address: string; readonly confidence: number };
 
 export type Evidence = {
   /** The verdicts that move a threshold: `right` and `wrong`. */
@@ -35,8 +36,9 @@ export type Evidence = {
   hurt(threat: string, sinceMs: number, untilMs?: number): readonly Outcome[];
 };
 
-const outcomeOf = ({ confidence, address, word }: Row): Outcome => ({
+const outcomeOf = ({ confidence, score, address, word }: Row): Outcome => ({
   confidence,
+  score,
   address,
   isRight: word !== 'wrong',
 });

@@ -16,8 +16,8 @@ export const RIGHT_WEIGHT = 3;
 const THRESHOLD_MAX = 0.98;
 const MICRO = 1e6;
 
-/** An incident that a person has called right or wrong. */
-export type Judged = { readonly confidence: number; readonly isRight: boolean };
+/** An incident that a person has called right or wrong. `score` is the engines' mean, which had to pass the threshold. */
+export type Judged = { readonly score: number; readonly isRight: boolean };
 
 export const raisedBy = (configured: number, raise: number): number => {
   const raised = Math.round((configured + raise / 100) * MICRO) / MICRO;
@@ -29,8 +29,7 @@ type Silenced = { readonly wrong: number; readonly right: number };
 const silencedBy = (judged: readonly Judged[], configured: number, raise: number): Silenced => {
   const threshold = raisedBy(configured, raise);
   // Incidents from before the setting was raised may lie below it, and no raise changes anything about those.
-  const isSilenced = ({ confidence }: Judged) =>
-    confidence >= configured && confidence <= threshold;
+  const isSilenced = ({ score }: Judged) => score >= configured && score <= threshold;
   const silent = raise === 0 ? [] : judged.filter(isSilenced);
   const right = silent.filter(({ isRight }) => isRight).length;
   return { right, wrong: silent.length - right };

@@ -14,7 +14,7 @@ import { type Recorded, recorder } from '#runtime/recorder.ts';
 import {
   ackAt,
   anomaly,
-  anomalyBetween,
+  anomalyWith,
   commit,
   enforcer,
   genesis,
@@ -86,7 +86,7 @@ test('an anomaly goes from published through admitted to committed by f+1 valida
 });
 
 test('of a long text in place of an address only the beginning is kept', () => {
-  arrive('anomalies', anomalyBetween('s'.repeat(250_000), 'd'.repeat(250_000)));
+  arrive('anomalies', anomalyWith({ src_ip: 's'.repeat(250_000), dst_ip: 'd'.repeat(250_000) }));
   const kept = [...state.ledger.open.values()].flatMap(({ srcIp, dstIp }) => [srcIp, dstIp]);
   expect(kept.map(({ length }) => length)).toEqual([256, 256]);
 });

@@ -69,6 +69,17 @@ test('a threshold moves one step a day, and only that of the threat', async () =
   await host.close();
 });
 
+test('a threshold follows the score of the engines, and the calibration the confidence that was reported', async () => {
+  const capped = incidents(6).map((one) => ({ ...one, confidence: 0.75, score: 0.97 }));
+  const host = await detector(freshFolder(), capped);
+  await host.say('wrong', 1);
+  // No raise would keep these from being reported.
+  expect(await host.scanAt(2)).toBe(0.7);
+  const view = anomalyDetail.parse(await host.viewOf('i0'));
+  expect(view.calibration).toMatchObject({ from: 0.7, to: 0.8, judged: 6, right: 0 });
+  await host.close();
+});
+
 test('a thousand reports of one address are one incident, and what is expected moves nothing', async () => {
   const storm = await detector(freshFolder(), incidents(100, true));
   await storm.say('wrong', 1);

@@ -10,8 +10,8 @@ import {
 import { random } from '#test/kit/simulator/random.ts';
 
 const CONFIGURED = 0.7;
-const said = (isRight: boolean, confidence: number, count: number): Judged[] =>
-  Array.from({ length: count }, () => ({ isRight, confidence }));
+const said = (isRight: boolean, score: number, count: number): Judged[] =>
+  Array.from({ length: count }, () => ({ isRight, score }));
 
 /** Returns the raise after a year of daily steps. */
 const settled = (judged: readonly Judged[], from = 0): number => {
@@ -60,10 +60,10 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     for (let day = 0; day < 30; day += 1) {
       for (let k = 0; k < 12; k += 1) {
         const isAttack = k % 3 === 0;
-        const confidence = isAttack ? between(0.78, 1) : between(0.7, 0.76);
+        const score = isAttack ? between(0.78, 1) : between(0.7, 0.76);
         // Only reported incidents get a verdict, and one verdict in twenty is wrong.
-        if (confidence <= raisedBy(CONFIGURED, path.at(-1)!)) continue;
-        judged.push({ confidence, isRight: isAttack !== chance.real() < 0.05 });
+        if (score <= raisedBy(CONFIGURED, path.at(-1)!)) continue;
+        judged.push({ score, isRight: isAttack !== chance.real() < 0.05 });
       }
       path.push(nextRaise(judged, CONFIGURED, path.at(-1)!)?.to ?? path.at(-1)!);
     }

@@ -47,9 +47,9 @@ export const anomaly = (pair = detector, altered: Partial<AnomalyEvent> = {}): U
     ...altered,
   });
 };
-/** A valid detection with other addresses in its payload. */
-export const anomalyBetween = (src_ip: string, dst_ip: string): Uint8Array => {
-  const payload = utf8(JSON.stringify({ ...FACTS, model_version: 'm1', src_ip, dst_ip }));
+/** A valid detection with other fields in its payload. */
+export const anomalyWith = (fields: object): Uint8Array => {
+  const payload = utf8(JSON.stringify({ ...fields, ...FACTS, model_version: 'm1' }));
   const { publicKey: producerId, sign } = detector;
   const contentHash = crypto.sha256(payload);
   const signed = { ts: 1, producerId, nonce: new Uint8Array(16), contentHash };

@@ -45,7 +45,8 @@ const Why = ({ anomaly, policy }: { anomaly: WholeAnomaly; policy: WholePolicy |
       <div>
         <h3>What decided it</h3>
         <ul className="soft">
-          {why.confidence !== null && why.threshold !== null && (
+          {why.ceiling && <li>{why.ceiling.text}</li>}
+          {!why.ceiling && why.confidence !== null && why.threshold !== null && (
             <li>
               The confidence is {percent(why.confidence)}; {percent(why.threshold)} was needed to
               report it.
