@@ -61,7 +61,7 @@ export const anomalyPayloadSchema = z.object({
   thresholds: z
     .record(z.string(), z.number())
     .describe(
-      "`confidence`: what the engines' score had to pass; `ceiling`, if present: to what the confidence was limited",
+      "`confidence`: what the engines' score had to pass; `ceiling`: present if the confidence was limited to it",
     ),
   previous: z.string().max(128).describe('id of the anomaly that this one grows from, or empty'),
   capture: z.object({

@@ -69,7 +69,7 @@ export const config = z.strictObject({
     anomaly: 0.75,
   })
     .prefault({})
-    .describe('An anomaly is published when its confidence is above this'),
+    .describe('An anomaly is published when the joint score of the engines is above this'),
   loneThreshold: fraction
     .default(0.9)
     .describe('The score that an engine needs when all others have abstained'),
