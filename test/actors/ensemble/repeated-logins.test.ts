@@ -5,7 +5,7 @@ import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 
 /** The messages of one refused login. The client has those with an even index. */
-type Login = (user: string, password: string) => readonly string[];
+type Login = (user: string, password: string, serial?: number) => readonly string[];
 
 const sized = (text: string): string => String.fromCharCode(text.length) + text;
 const base64 = (text: string): string => `${btoa(text)}\r\n`;
@@ -19,12 +19,12 @@ const redis: Login = (user, password) => [
   `*3\r\n${bulk('AUTH')}${bulk(user)}${bulk(password)}`,
   '-WRONGPASS invalid username-password pair\r\n',
 ];
-const ldap: Login = (user, password) => [
-  `\x30${sized(`\x02\x01\x01\x60${sized(`\x02\x01\x03\x04${sized(`cn=${user}`)}\x80${sized(password)}`)}`)}`,
+const ldap: Login = (user, password, serial = 1) => [
+  `\x30${sized(`\x02\x01${String.fromCharCode(serial)}\x60${sized(`\x02\x01\x03\x04${sized(`cn=${user}`)}\x80${sized(password)}`)}`)}`,
   '\x30\x0c\x02\x01\x01\x61\x07\x0a\x01\x31\x04\x00\x04\x00',
 ];
-const mqtt: Login = (user, password) => [
-  `\x10${sized(`\0\x04MQTT\x04\xc2\0\x3c\0\0\0${sized(user)}\0${sized(password)}`)}`,
+const mqtt: Login = (user, password, serial = 0) => [
+  `\x10${sized(`\0\x04MQTT\x04\xc2\0\x3c\0${sized(`dev${serial}`)}\0${sized(user)}\0${sized(password)}`)}`,
   '\x20\x02\x00\x05',
 ];
 const pop3: Login = (user, password) => [
@@ -88,6 +88,17 @@ test.each(SERVICES)('%s: changing passwords are guesses', async (_, port, login)
 test.each(SERVICES)('%s: so is one password for changing users', async (_, port, login) => {
   const messages = (i: number) => login(`clerk${100 + i}`, 'Winter2026');
   expect(await threatsAfter({ port, messages })).toEqual(['brute_force']);
+});
+
+test.each([
+  ['an LDAP message number', 389, ldap],
+  ['an MQTT client identifier', 1883, mqtt],
+])('%s that changes makes no new login', async (_, port, login) => {
+  const messages = (i: number) => login('backup', 'Winter2026', 1 + i);
+  expect(await threatsAfter({ port, messages })).toEqual([]);
+  expect(await actionsAgainstStranger({ port, messages })).toEqual(['rate_limit']);
+  const guesses = (i: number) => login('backup', `Winter${2000 + i}`, 1 + i);
+  expect(await actionsAgainstStranger({ port, messages: guesses })).toEqual(['drop']);
 });
 
 const same = { port: 6379, messages: () => redis('backup', 'Winter2026') };
