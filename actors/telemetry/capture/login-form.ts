@@ -11,7 +11,7 @@ import {
   UNKNOWN_LOGIN,
   UNSEEN_LOGIN,
 } from '#proto/web-logins.ts';
-import { hashOfLetters, lettersAt, webTextAt } from './letters.ts';
+import { hashOfLetters, lettersAt, webTextAt, wordOf } from './letters.ts';
 import { isEmptySmbLogin } from './smb-login.ts';
 import { hashOfLine } from './speech.ts';
 
@@ -60,9 +60,14 @@ const CHANGES = /\r\nAuthorization:[ \t]*(?:Digest|NTLM|Negotiate) /i;
 /** A rejected bearer token has expired and was not guessed, so it never counts as a login, even with cut-off headers. */
 const HAS_TOKEN = /\r\nAuthorization:[ \t]*Bearer /i;
 
-const ofHeader = (request: string): number => {
+const ofBasic = (request: string): number => {
   const [, credentials] = FOR_PAGE.exec(request) ?? [];
-  if (credentials !== undefined) return (hashOfLetters(credentials) | LOGIN_IN_HEADER) >>> 0;
+  return credentials === undefined ? 0 : (hashOfLetters(credentials) | LOGIN_IN_HEADER) >>> 0;
+};
+
+const ofHeader = (request: string): number => {
+  const basic = ofBasic(request);
+  if (basic !== 0) return basic;
   if (HAS_TOKEN.test(request)) return 0;
   if (CHANGES.test(request)) return UNKNOWN_LOGIN;
   return request.includes('\r\n\r\n') ? 0 : UNSEEN_LOGIN;
@@ -197,11 +202,20 @@ const STARTS = 0x000a_000b;
 const isQueueLogin = (view: DataView, at: number, end: number): boolean =>
   end - at >= 16 && view.getUint8(at) === 1 && view.getUint32(at + 7) === STARTS;
 
+/**
+ * A camera's client logs in with RTSP's DESCRIBE (RFC 7826, 13.2), usually after an OPTIONS that passes for HTTP. Digest is left out,
+ * because a recorder with an outdated password would look like a guesser.
+ */
+const DESCRIBE = wordOf('DESC');
+const isDescribe = (view: DataView, at: number, end: number): boolean =>
+  end - at >= 4 && view.getUint32(at) === DESCRIBE;
+
 const hashAt = (view: DataView, at: number, end: number, speech: number, text: string): number => {
   if (speech === SPEECH.webRequest) return ofRequest(text.slice(0, REQUEST_BYTES));
   if (speech === SPEECH.webAnswer || speech === SPEECH.webError) return keepsOut(text) ? 1 : 0;
   if (speech !== SPEECH.other) return 0;
   if (isEmptySmbLogin(view, at, end)) return EMPTY_LOGIN;
+  if (isDescribe(view, at, end)) return ofBasic(lettersAt(view, at, end, REQUEST_BYTES));
   if (isQueueLogin(view, at, end))
     return ofBody(hashOfLetters(lettersAt(view, at, end, REQUEST_BYTES)));
   // A line without a password may still be a short body that ends in a newline.
