@@ -1,8 +1,9 @@
 /** What an operator can do next, as commands that can be copied unchanged. */
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { allowanceFor, NO_TOPOLOGY } from '#proto/expected.ts';
+import { isDenial } from '#proto/threats.ts';
 import { quoted, siteWords } from '#runtime/cli/shell-words.ts';
-import type { Known } from './known.ts';
+import type { Known, KnownPolicy } from './known.ts';
 import { protectionOf } from './protection.ts';
 import { isStorm } from './storms.ts';
 
@@ -38,6 +39,36 @@ const replaying = ({ anomaly }: Known, site: Site | undefined): readonly Action[
   return [{ purpose: 'replay the decision from its evidence', command }];
 };
 
+/** Suggests a block of the source, unless it cannot be blocked or an operator has found it harmless. */
+const blocking = (
+  known: Known,
+  payload: AnomalyPayload | undefined,
+  file: string,
+): readonly Action[] => {
+  const { srcIp: source = '', judgement } = known.anomaly ?? {};
+  if (source === '' || protectionOf(known) !== undefined) return [];
+  if (judgement?.word === 'wrong' || judgement?.word === 'expected') return [];
+  if (payload !== undefined && isStorm(payload)) return [];
+  const doubt = payload?.spoofable === true ? ' (its address may be spoofed or shared)' : '';
+  const command = `node runtime decisions add ${file} --block ${quoted(source)} --for 1h`;
+  return [{ purpose: `block the source by hand${doubt}`, command }];
+};
+
+/** The rate limit of a flood names its victim, whom an allowance would leave unprotected. So a single source is allowed instead. */
+const allowing = (
+  { anomaly }: Known,
+  { action, targets }: KnownPolicy,
+  decisions: (verb: string, words: readonly string[], options: string) => string,
+): readonly Action[] => {
+  const isOfVictim = isDenial(anomaly?.type) && targets.includes(anomaly?.dstIp ?? '');
+  const source = isOfVictim ? (anomaly?.srcIp ?? '') : '';
+  const spared = source === '' ? targets : [source];
+  if (action === 'allow' || spared.length === 0 || spared.length > TARGETS_MAX) return [];
+  const cost = isOfVictim && source === '' ? '; no flood against it is limited then' : '';
+  const purpose = `allow ${spared.join(', ')} for a day, whatever is detected${cost}`;
+  return [{ purpose, command: decisions('allow', spared, ' --for 24h') }];
+};
+
 /** `site` is undefined if the user has not said where the node is. */
 export const actionsOf = (
   known: Known,
@@ -57,29 +88,18 @@ export const actionsOf = (
     });
   }
   if (policy?.active === true) {
-    const { id, targets, action } = policy;
+    const { id } = policy;
     if (policy.enforcement?.status === 'held') {
       actions.push({ purpose: 'approve the held policy', command: decisions('approve', [id]) });
     }
     actions.push({ purpose: 'remove the policy', command: decisions('delete', [id]) });
-    if (action !== 'allow' && targets.length > 0 && targets.length <= TARGETS_MAX) {
-      const purpose = `allow ${targets.join(', ')} for a day, whatever is detected`;
-      actions.push({ purpose, command: decisions('allow', targets, ' --for 24h') });
-    }
-    return [...actions, ...judging(known, file), ...replaying(known, site)];
-  }
-  const source = anomaly?.srcIp ?? '';
-  const isBlockable =
-    source !== '' &&
-    protectionOf(known) === undefined &&
-    (payload === undefined || !isStorm(payload));
-  if (anomaly?.judgement?.word === 'expected') {
+    actions.push(...allowing(known, policy, decisions));
+    // Most attacks that complete their connections go on under a rate limit. That of command and control names the server.
+    const isLimited = policy.action === 'rate_limit' && anomaly?.type !== 'malware_c2';
+    if (isLimited) actions.push(...blocking(known, payload, file));
+  } else if (anomaly?.judgement?.word === 'expected') {
     const allowance = allowanceFor(anomaly, file);
     if (allowance !== undefined) actions.push(allowance);
-  } else if (isBlockable && anomaly?.judgement?.word !== 'wrong') {
-    const doubt = payload?.spoofable === true ? ' (its address may be spoofed or shared)' : '';
-    const command = `node runtime decisions add ${file} --block ${quoted(source)} --for 1h`;
-    actions.push({ purpose: `block the source by hand${doubt}`, command });
-  }
+  } else actions.push(...blocking(known, payload, file));
   return [...actions, ...judging(known, file), ...replaying(known, site)];
 };

@@ -136,12 +136,12 @@ const exactly = async (get: Get, id: string): Promise<Found> => {
 
 const genesisView = z.object({ genesis: z.object({ neverBlock: z.array(z.string()) }) });
 
-/** Fetches the networks that cannot be blocked. They matter only if no policy is in force, because a block is suggested only then. */
+/** Fetches the networks that cannot be blocked. They do not matter while a drop is in force, because no block is suggested then. */
 const protectedNetworks = async (
   get: Get,
   { anomaly, policy }: Found,
 ): Promise<Pick<Known, 'neverBlock' | 'allowed'>> => {
-  if (!anomaly?.srcIp || policy?.active === true) return {};
+  if (!anomaly?.srcIp || (policy?.active === true && policy.action !== 'rate_limit')) return {};
   const [chain, list] = await Promise.all([
     one(get, '/genesis', genesisView),
     one(get, `/policies?search=allow&limit=${LISTS[1].limit}`, policyList),

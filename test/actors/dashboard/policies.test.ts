@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { attacksOf } from '#actors/dashboard/page/words/attacks.ts';
 import { gotoLive } from '#test/kit/api/browser.ts';
 import { policyAt, reportAt } from '#test/kit/api/page-host.ts';
+import { payloadOf } from '#test/kit/chain/messages.ts';
 import { PATIENCE_MS, visit, WITH_BROWSER } from './visit.ts';
 
 const { host, newPage, tellOverview } = visit(500);
@@ -140,6 +141,32 @@ test('missing traffic is not blamed on age alone (needs chromium)', WITH_BROWSER
   await page.goto(`${host().url}/incidents/${report.id}`);
   expect(await page.getByText('has kept nothing').textContent()).toContain('restart');
 });
+
+test(
+  'a confidence below the score of the engines is explained (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    const report = { ...reportAt(0, Date.now()), confidence: 0.75 };
+    const payload = payloadOf({
+      ...{ type: 'dos', confidence: 0.75, thresholds: { confidence: 0.9, ceiling: 0.75 } },
+      engines: [{ engine: 'rules', score: 0.97, confidence: 1, weight: 1, reasons: [] }],
+    });
+    const chain = {
+      height: 1,
+      committedMs: null,
+      evidence: null,
+      policy: null,
+      suppressed: '',
+      missing: [],
+    };
+    await answer(page, `/anomalies/${report.id}`, { ...report, chain: { ...chain, payload } });
+    await page.goto(`${host().url}/incidents/${report.id}`);
+    expect(await page.getByText('was needed to report it').textContent()).toMatch(
+      /^The engines score 0\.97; 0\.9 was needed to report it\. The confidence is only 0\.75, because/,
+    );
+  },
+);
 
 /** Makes the page poll for the node's overview, and changes what that says of the agent. */
 const withAgent = async (page: Page, change: (agent: object) => object): Promise<void> => {

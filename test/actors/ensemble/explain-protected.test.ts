@@ -4,7 +4,16 @@ import { type Get, gather } from '#actors/ensemble/explain/asking.ts';
 import { explain } from '#actors/ensemble/explain/explanation.ts';
 import type { KnownAnomaly } from '#actors/ensemble/explain/known.ts';
 import { explanationText } from '#actors/ensemble/explain/text.ts';
-import { AT_MS, anomalyOf, ID, knownOf, POLICY, policyOf, SOURCE } from './explained-incidents.ts';
+import {
+  AT_MS,
+  anomalyOf,
+  ID,
+  knownOf,
+  POLICY,
+  policyOf,
+  SOURCE,
+  TARGET,
+} from './explained-incidents.ts';
 
 /** `answers` has the API's other responses, by path without the query. */
 const textOf = async (anomaly: KnownAnomaly, answers: object = {}): Promise<string> => {
@@ -40,6 +49,12 @@ test.each([
   const text = await textOf(anomalyOf('data_exfil'), answers);
   expect(text).not.toContain(BLOCK);
   expect(text).toMatch(new RegExp(`${SOURCE} cannot be blocked by hand: .*${why}`));
+});
+
+test('an allowed source is not suggested for a block while its victim is rate-limited', async () => {
+  const limit = { [`/policies/${POLICY}`]: policyOf({ action: 'rate_limit', targets: [TARGET] }) };
+  expect(await textOf(anomalyOf('dos'), limit)).toContain(BLOCK);
+  expect(await textOf(anomalyOf('dos'), { ...limit, ...allowing(true) })).not.toContain(BLOCK);
 });
 
 test('a source that an agent has refused to block is not suggested when the policy is over', async () => {

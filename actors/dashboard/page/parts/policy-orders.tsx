@@ -86,7 +86,7 @@ export const PolicyOrders = ({ policy }: { policy: Policy }) => {
           path="/orders/allow"
           body={{ targets, forS: DAY_S }}
           label="Let through for a day"
-          says={`Whatever is detected, ${names} is not blocked until tomorrow.`}
+          says={`Whatever is detected, ${names} is not blocked until tomorrow, and no flood against it is limited.`}
         />
       )}
     </div>
