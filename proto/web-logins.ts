@@ -9,7 +9,10 @@ export const UNKNOWN_LOGIN = LOGIN_IN_HEADER;
 /** The clientHash of an SMB login without a password. */
 export const EMPTY_LOGIN = 0x02;
 
-/** The clientHash of a request whose headers are not seen to end. It may have new credentials, the same as before, or none. */
+/**
+ * The clientHash of a request whose headers are not seen to end, or of a Digest login at a camera. It may have new credentials, the same
+ * as before, or none, so its refusal does not count towards a drop.
+ */
 export const UNSEEN_LOGIN = 0x02 | LOGIN_IN_HEADER;
 
 /** Whether a request's clientHash stands for particular credentials. */

@@ -234,7 +234,7 @@ export const isServedByMany = (view: DataView, row: number): boolean => {
 
 export const LOGIN_DOUBT = {
   none: 0,
-  /** The failed logins are inferred from flow sizes, a log, cut-off packets or timeouts. The logins themselves were not seen. */
+  /** The failed logins are inferred from flow sizes, a log, cut-off packets or timeouts, or are Digest logins at a camera. */
   inferred: 1,
   /** Each login failed at a service that accepted the client within the hour, so the password may have been changed. */
   outdated: 2,

@@ -152,7 +152,7 @@ const presumed = z.object({ subject: z.object({ presumedLogins: z.number() }) })
 const LOGIN_DOUBTS: ReadonlyMap<number | undefined, string> = new Map([
   [
     LOGIN_DOUBT.inferred,
-    'the failed logins are only inferred from flow sizes, logs, cut-off packets or timeouts',
+    'the failed logins are only inferred from flow sizes, logs, cut-off packets or timeouts, or are Digest logins at a camera',
   ],
   [
     LOGIN_DOUBT.outdated,

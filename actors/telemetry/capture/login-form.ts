@@ -11,7 +11,7 @@ import {
   UNKNOWN_LOGIN,
   UNSEEN_LOGIN,
 } from '#proto/web-logins.ts';
-import { hashOfLetters, lettersAt, webTextAt, wordOf } from './letters.ts';
+import { hashOfLetters, lettersAt, webTextAt } from './letters.ts';
 import { isEmptySmbLogin } from './smb-login.ts';
 import { hashOfLine } from './speech.ts';
 
@@ -51,8 +51,9 @@ const FOR_PROXY = /\r\nProxy-Authorization:[ \t]*Basic +([^\r]*)(\r?)/i;
 /**
  * Basic credentials for a page (RFC 7617). If they are right, the response is the page itself and not a login form. Their end, or 200
  * characters, must be seen: apt ends its segments anywhere, and each beginning of one password would look like a new guess.
+ * hydra writes a second colon in RTSP.
  */
-const FOR_PAGE = /\r\nAuthorization:[ \t]*Basic +([\w+/]{200}|[\w+/]{4,199}(?=[^\w+/]))/i;
+const FOR_PAGE = /\r\nAuthorization:[ \t:]*Basic +([\w+/]{200}|[\w+/]{4,199}(?=[^\w+/]))/i;
 
 /** These schemes change with each request even for the same password. The login is then unknown. */
 const CHANGES = /\r\nAuthorization:[ \t]*(?:Digest|NTLM|Negotiate) /i;
@@ -60,16 +61,14 @@ const CHANGES = /\r\nAuthorization:[ \t]*(?:Digest|NTLM|Negotiate) /i;
 /** A rejected bearer token has expired and was not guessed, so it never counts as a login, even with cut-off headers. */
 const HAS_TOKEN = /\r\nAuthorization:[ \t]*Bearer /i;
 
-const ofBasic = (request: string): number => {
-  const [, credentials] = FOR_PAGE.exec(request) ?? [];
-  return credentials === undefined ? 0 : (hashOfLetters(credentials) | LOGIN_IN_HEADER) >>> 0;
-};
+/** A recorder retries an outdated password at each of its cameras, and a drop would cut it off from all others too. */
+const OF_CAMERA = /^\w+ \S+ RTSP\//;
 
 const ofHeader = (request: string): number => {
-  const basic = ofBasic(request);
-  if (basic !== 0) return basic;
+  const [, credentials] = FOR_PAGE.exec(request) ?? [];
+  if (credentials !== undefined) return (hashOfLetters(credentials) | LOGIN_IN_HEADER) >>> 0;
   if (HAS_TOKEN.test(request)) return 0;
-  if (CHANGES.test(request)) return UNKNOWN_LOGIN;
+  if (CHANGES.test(request)) return OF_CAMERA.test(request) ? UNSEEN_LOGIN : UNKNOWN_LOGIN;
   return request.includes('\r\n\r\n') ? 0 : UNSEEN_LOGIN;
 };
 
@@ -202,20 +201,11 @@ const STARTS = 0x000a_000b;
 const isQueueLogin = (view: DataView, at: number, end: number): boolean =>
   end - at >= 16 && view.getUint8(at) === 1 && view.getUint32(at + 7) === STARTS;
 
-/**
- * A camera's client logs in with RTSP's DESCRIBE (RFC 7826, 13.2), usually after an OPTIONS that passes for HTTP. Digest is left out,
- * because a recorder with an outdated password would look like a guesser.
- */
-const DESCRIBE = wordOf('DESC');
-const isDescribe = (view: DataView, at: number, end: number): boolean =>
-  end - at >= 4 && view.getUint32(at) === DESCRIBE;
-
 const hashAt = (view: DataView, at: number, end: number, speech: number, text: string): number => {
   if (speech === SPEECH.webRequest) return ofRequest(text.slice(0, REQUEST_BYTES));
   if (speech === SPEECH.webAnswer || speech === SPEECH.webError) return keepsOut(text) ? 1 : 0;
   if (speech !== SPEECH.other) return 0;
   if (isEmptySmbLogin(view, at, end)) return EMPTY_LOGIN;
-  if (isDescribe(view, at, end)) return ofBasic(lettersAt(view, at, end, REQUEST_BYTES));
   if (isQueueLogin(view, at, end))
     return ofBody(hashOfLetters(lettersAt(view, at, end, REQUEST_BYTES)));
   // A line without a password may still be a short body that ends in a newline.

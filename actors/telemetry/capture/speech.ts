@@ -35,8 +35,9 @@ const SUCCESS_BYTES = 768;
 const CHALLENGE_BYTES = 768;
 /** Excludes authentication challenges, timeouts and rate limits, none of which means that the request itself was wrong. */
 const WEB_ERROR = /^HTTP\/1\.[01] (?:4(?!01|07|08|29)|501|505)/;
+/** The methods of HTTP and WebDAV, and the one with which a camera's client logs in (RFC 7826, 13.2). */
 const REQUEST =
-  /^(?:GET|POST|HEAD|PUT|DELETE|OPTIONS|PATCH|CONNECT|TRACE|PROPFIND|SEARCH|REPORT|MKCOL|COPY|MOVE) /;
+  /^(?:GET|POST|HEAD|PUT|DELETE|OPTIONS|PATCH|CONNECT|TRACE|PROPFIND|SEARCH|REPORT|MKCOL|COPY|MOVE|DESCRIBE) /;
 
 const MYSQL_ACCESS_DENIED = 1045;
 /** The highest sequence number of a rejection. A change of the login method and a request for the server's key each add packets. */

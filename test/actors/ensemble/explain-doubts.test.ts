@@ -23,7 +23,10 @@ test('it is named as a reason against a drop that no rule accuses', () => {
 });
 
 test.each([
-  [1, 'the failed logins are only inferred from flow sizes, logs, cut-off packets or timeouts'],
+  [
+    1,
+    'the failed logins are only inferred from flow sizes, logs, cut-off packets or timeouts, or are Digest logins at a camera',
+  ],
   [2, 'it has logged in there within the hour, so its password or key may be outdated'],
   [3, 'most of its failed logins repeat an earlier one, or have no password'],
 ])('of logins that may be no guesses, it says why nobody is dropped: %d', (presumedLogins, why) => {

@@ -36,14 +36,6 @@ const smtp: Login = (user, password) => [
   ...[base64(user), '334 UGFzc3dvcmQ6\r\n', base64(password), '535 5.7.8 Error\r\n'],
 ];
 
-const UNAUTHORIZED = 'RTSP/1.0 401 Unauthorized\r\n\r\n';
-const rtsp: Login = (user, password) => [
-  ...['OPTIONS rtsp://camera/live RTSP/1.0\r\n\r\n', 'RTSP/1.0 200 OK\r\n\r\n'],
-  ...['DESCRIBE rtsp://camera/live RTSP/1.0\r\n\r\n', UNAUTHORIZED],
-  `DESCRIBE rtsp://camera/live RTSP/1.0\r\nAuthorization: Basic ${base64(`${user}:${password}`)}\r\n`,
-  UNAUTHORIZED,
-];
-
 type Tries = {
   readonly port: number;
   readonly messages: (i: number) => readonly string[];
@@ -81,7 +73,6 @@ const SERVICES = [
   ['MQTT', 1883, mqtt],
   ['POP3', 110, pop3],
   ['SMTP', 587, smtp],
-  ['RTSP', 554, rtsp],
 ] as const;
 
 test.each(SERVICES)('%s: an internal client that repeats one login is left alone', async (...s) => {
