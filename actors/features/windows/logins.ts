@@ -122,9 +122,10 @@ const TYPOS_DUE_MAX = 10;
 const isLasting = ({ settings }: Windows, turn: Turn): boolean =>
   turn.seconds > settings.authSessionSecondsMax;
 
-/** Web servers are left out: they answer without a login, and show whether a password is the same as before. */
+/** Web servers answer without a login, and most show whether a password is the same as before. So only their salted logins count. */
 const isAdmitted = (windows: Windows, turn: Turn): boolean => {
   if (turn.speech === SPEECH.ssh) return turn.isLoginSeen;
+  if (turn.isLetIn) return true;
   if (turn.refusals > 0 || turn.initiatorBytes === 0 || turn.answerBytes === 0) return false;
   if (isWeb(turn) || turn.speech === SPEECH.desktop) return false;
   return turn.closed || (turn.idleSeconds > 0 && isLasting(windows, turn));

@@ -52,7 +52,7 @@ import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
 import { noteSetup } from './stream-setups.ts';
 import { followStun } from './stun-servers.ts';
 import { countSyn } from './syns.ts';
-import { isRequest, isWeb, type Turn } from './turn.ts';
+import { isEventful, isRequest, isWeb, type Turn } from './turn.ts';
 import { countRefusalUnasked, isRefusalUnasked } from './unasked-refusals.ts';
 import { isCutOff } from './uplink.ts';
 import { advance, burst, open, type Windows } from './windows.ts';
@@ -184,7 +184,7 @@ const countParties = (
     if (target !== undefined) plus(target, C.unansweredUdp, turn.unheard);
   }
   const hasNews = isEventful(turn) || turn.asked || turn.stalled || turn.engaged;
-  if (turn.asked || turn.closed) noteWork(windows, view, beginner, turn, port);
+  if (turn.asked || turn.closed || turn.isLetIn) noteWork(windows, view, beginner, turn, port);
   if (beginner !== undefined) {
     if (p.protocol === TCP) allowForLoss(windows, beginner, turn);
     if (hasNews && ahead) noteClient(beginner, p, turn, view);
@@ -221,26 +221,6 @@ const countParties = (
     if (!group || p.protocol !== ARP_PROTOCOL) countUnasked(windows, target, view, turn);
   }
 };
-
-const isEventful = (turn: Turn): boolean =>
-  turn.began ||
-  turn.answered ||
-  turn.completed ||
-  turn.isHandshakeMissed ||
-  turn.disengaged ||
-  turn.refused ||
-  turn.closed ||
-  turn.probed ||
-  turn.settled ||
-  turn.resumed ||
-  turn.refusedLogins !== 0 ||
-  turn.refusedRequest !== 0 ||
-  turn.refusedForm !== 0 ||
-  turn.pages !== 0 ||
-  turn.waitedSeconds > 0 ||
-  turn.failed ||
-  turn.abandoned !== 0 ||
-  turn.isSwollen;
 
 /** An unsolicited response belongs to no conversation, but counts as a stray for its receiver. */
 const countUnaskedAnswer = (windows: Windows, host: Host, view: DataView): void => {

@@ -92,6 +92,8 @@ export type Turn = {
   isExcused: boolean;
   /** Qualifies `refusedLogins`: the request was cut off, so it may have had no new password. */
   isLoginUnseen: boolean;
+  /** A web server has accepted a login by Digest or NTLM, whose refusals cannot be compared. */
+  isLetIn: boolean;
   /** The offset of the conversation in the table. */
   at: number;
   /** The amount to add to the unanswered datagrams. It is negative when they are answered after all. */
@@ -168,6 +170,7 @@ export const newTurn = (): Turn => ({
   isNoGuess: false,
   isExcused: false,
   isLoginUnseen: false,
+  isLetIn: false,
   at: 0,
   unheard: 0,
   isSwollen: false,
@@ -192,7 +195,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.stalled = turn.resumed = turn.gaveUp = turn.isHttp2 = false;
   turn.isLoginEmpty = turn.isNoGuess = turn.isExcused = false;
   turn.isSwollen = turn.withdrawn = turn.isRoutine = turn.isAwakened = false;
-  turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
+  turn.gotIn = turn.isLetIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.askedBytes = turn.waitedSeconds = turn.transcript = 0;
@@ -217,3 +220,25 @@ export const isRequest = (turn: Turn, payloadBytes: number): boolean =>
   !turn.isServiceCall &&
   isWeb(turn) &&
   (turn.speech !== SPEECH.secret || (payloadBytes || turn.helloBytes) > CONTROL_BYTES_MAX);
+
+/** Whether a packet changes anything that the windows of its two ends count. Most responses do not. */
+export const isEventful = (turn: Turn): boolean =>
+  turn.began ||
+  turn.answered ||
+  turn.completed ||
+  turn.isHandshakeMissed ||
+  turn.disengaged ||
+  turn.refused ||
+  turn.closed ||
+  turn.probed ||
+  turn.settled ||
+  turn.resumed ||
+  turn.refusedLogins !== 0 ||
+  turn.refusedRequest !== 0 ||
+  turn.refusedForm !== 0 ||
+  turn.isLetIn ||
+  turn.pages !== 0 ||
+  turn.waitedSeconds > 0 ||
+  turn.failed ||
+  turn.abandoned !== 0 ||
+  turn.isSwollen;

@@ -58,6 +58,22 @@ const FOR_PAGE = /\r\nAuthorization:[ \t:]*Basic +([\w+/]{200}|[\w+/]{4,199}(?=[
 /** These schemes change with each request even for the same password. The login is then unknown. */
 const CHANGES = /\r\nAuthorization:[ \t]*(?:Digest|NTLM|Negotiate) /i;
 
+/** The beginning of a token of NTLM, alone or within SPNEGO (RFC 4559, 4.2). */
+const TOKEN = /\r\nAuthorization:[ \t]*(?:NTLM|Negotiate) +([\w+/]{1,120})/i;
+/** The tag of SPNEGO's first token, which holds a Kerberos ticket or the first message of NTLM (RFC 2743, 3.1). */
+const FIRST_TOKEN = '\x60';
+const NTLM = 'NTLMSSP\0';
+const NTLM_FIRST = '\x01';
+
+/** Whether the request has a token that no password went into. The first message of NTLM always gets a 401, which brings the challenge. */
+const hasOpeningToken = (request: string): boolean => {
+  const [, packed] = TOKEN.exec(request) ?? [];
+  if (packed === undefined) return false;
+  const token = Buffer.from(packed, 'base64').toString('latin1');
+  const at = token.indexOf(NTLM);
+  return at < 0 ? token[0] === FIRST_TOKEN : token[at + NTLM.length] === NTLM_FIRST;
+};
+
 /** A rejected bearer token has expired and was not guessed, so it never counts as a login, even with cut-off headers. */
 const HAS_TOKEN = /\r\nAuthorization:[ \t]*Bearer /i;
 
@@ -68,7 +84,10 @@ const ofHeader = (request: string): number => {
   const [, credentials] = FOR_PAGE.exec(request) ?? [];
   if (credentials !== undefined) return (hashOfLetters(credentials) | LOGIN_IN_HEADER) >>> 0;
   if (HAS_TOKEN.test(request)) return 0;
-  if (CHANGES.test(request)) return OF_CAMERA.test(request) ? UNSEEN_LOGIN : UNKNOWN_LOGIN;
+  if (CHANGES.test(request)) {
+    if (hasOpeningToken(request)) return 0;
+    return OF_CAMERA.test(request) ? UNSEEN_LOGIN : UNKNOWN_LOGIN;
+  }
   return request.includes('\r\n\r\n') ? 0 : UNSEEN_LOGIN;
 };
 
