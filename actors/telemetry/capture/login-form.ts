@@ -34,15 +34,32 @@ const CALL_VALUE = /<(?:value|string)>([^<]{1,128})</g;
 const OBJECT_VALUE = /"([\w.-]{1,60})"\s{0,4}:\s{0,4}"([^"]{1,128})"/g;
 const VALUES_MIN = 2;
 
+/** The names of the field in which a new password is typed again, such as password_confirmation and pass2. */
+const REPEATS = /confirm|again|repeat|retype|verif|2(?:\]|%5D)?$/i;
+
+/** Whether the form only chooses a password, as one that creates an account does. One that changes it also asks for the old one. */
+const choosesPassword = (passwords: readonly RegExpExecArray[]): boolean =>
+  passwords.length > 1 &&
+  passwords.every(([, , value]) => value === passwords[0]![2]) &&
+  passwords.some(([, name = '']) => REPEATS.test(name));
+
+/** Hashes the credentials among the matches of `field`, whose groups are a name and a value. Returns 0 if they are no login. */
+const ofFields = (text: string, field: RegExp): number => {
+  if (!HAS_PASSWORD.test(text)) return 0;
+  const fields = [...text.matchAll(field)].filter(([, name = '']) => OF_LOGIN.test(name));
+  const passwords = fields.filter(([, name = '']) => HAS_PASSWORD.test(name));
+  if (passwords.length === 0 || choosesPassword(passwords)) return 0;
+  return hashOfLetters(fields.map(([, , value]) => value).join('&'));
+};
+
+const credentialsOf = (form: string): number => ofFields(form, FIELD);
+
 const ofDocument = (body: string): number => {
   if (CALL.test(body)) {
     const values = [...body.matchAll(CALL_VALUE)].map(([, value]) => value);
     return values.length >= VALUES_MIN ? hashOfLetters(values.join('&')) : 0;
   }
-  if (!body.startsWith('{') || !HAS_PASSWORD.test(body)) return 0;
-  const fields = [...body.matchAll(OBJECT_VALUE)].filter(([, name = '']) => OF_LOGIN.test(name));
-  const hasPassword = fields.some(([, name = '']) => HAS_PASSWORD.test(name));
-  return hasPassword ? hashOfLetters(fields.map(([, , value]) => value).join('&')) : 0;
+  return body.startsWith('{') ? ofFields(body, OBJECT_VALUE) : 0;
 };
 
 /** Basic credentials for a proxy. NTLM and Digest values change with each request, so they do not reveal guessing. */
@@ -113,18 +130,6 @@ const formOf = (request: string): string => {
   const bodyAt = request.indexOf('\r\n\r\n');
   const address = request.slice(request.indexOf('?') + 1, Math.max(0, lineEnd));
   return `${address}&${bodyAt < 0 ? '' : request.slice(bodyAt + 4)}`;
-};
-
-const credentialsOf = (form: string): number => {
-  if (!HAS_PASSWORD.test(form)) return 0;
-  let credentials = '';
-  let hasPassword = false;
-  for (const [, name = '', value = ''] of form.matchAll(FIELD)) {
-    if (!OF_LOGIN.test(name)) continue;
-    hasPassword ||= HAS_PASSWORD.test(name);
-    credentials += `${value}&`;
-  }
-  return hasPassword ? hashOfLetters(credentials) : 0;
 };
 
 /**

@@ -89,6 +89,10 @@ const isRefusedByOracle = (view: DataView, at: number, end: number): boolean =>
 /** A SQLSTATE outside the authentication class 28. A server that is stopping or starting sends such errors to every client. */
 const OTHER_FATE = /\0C(?!28)[\dA-Z]{2}/;
 
+/** PostgreSQL names this file, in any language, when it turns a client away before it has asked for a password. */
+const ACCESS_RULES = 'pg_hba.conf';
+const FATE_BYTES = 120;
+
 const NO_PASSWORD = 'password: NO)';
 
 /** Whether MySQL rejected a login without a password, as health checks send it. */
@@ -124,7 +128,8 @@ const isBinaryRefusal = (view: DataView, at: number, end: number): boolean => {
   if (bytes === 4) return MQTT_REFUSALS.has(view.getUint32(at));
   // An ErrorResponse of PostgreSQL is a letter, a length and its severity.
   if (bytes < 13 || view.getUint8(at) !== 0x45 || text(view, at + 5, 6) !== 'SFATAL') return false;
-  return !OTHER_FATE.test(text(view, at + 5, bytes - 5));
+  if (OTHER_FATE.test(text(view, at + 5, bytes - 5))) return false;
+  return !lettersAt(view, at, end, FATE_BYTES).includes(ACCESS_RULES);
 };
 
 const text = (view: DataView, at: number, bytes: number): string => {

@@ -116,6 +116,25 @@ test.each([
   expect(loginOf(`HTTP/1.1 200 OK\r\nContent-Type: ${type}\r\n\r\n${body}`)).toBe(refuses);
 });
 
+const posted = (body: string): number => loginOf(`POST /users HTTP/1.1\r\n\r\n${body}`);
+
+test.each([
+  'user%5Bname%5D=ann&user%5Bpassword%5D=s3cret&user%5Bpassword_confirmation%5D=s3cret',
+  'username=ann&password1=s3cret&password2=s3cret',
+  '{"email":"ann@example.org","password":"s3cret","confirmPassword":"s3cret"}',
+])('a form that chooses a password is no login: %s', (body) => {
+  expect(posted(body)).toBe(0);
+});
+
+test.each([
+  'old_password=guess&password=s3cret&password_confirmation=s3cret',
+  'username=ann&password=guess&password2=123456',
+  'username=ann&password=guess&pwd=guess',
+  'username=ann&password2=guess',
+])('one that may try a password is: %s', (body) => {
+  expect(posted(body)).not.toBe(0);
+});
+
 test('a proxy asks for names and passwords, too', () => {
   const asked = (credentials: string): number =>
     loginOf(`GET http://a/ HTTP/1.1\r\nProxy-Authorization: ${credentials}\r\n\r\n`);

@@ -20,6 +20,10 @@ test.each([
   ['Telnet', '\r\nLogin incorrect\r\n'],
   ['MySQL', '\x4a\0\0\x02\xff\x15\x04#28000Access denied for user'],
   ['MySQL after a change of the login method', '\x48\0\0\x04\xff\x15\x04#28000Access denied'],
+  [
+    'PostgreSQL with LDAP',
+    'E\0\0\0\x66SFATAL\0VFATAL\0C28000\0MLDAP authentication failed for user "ann"',
+  ],
   ['PostgreSQL', 'E\0\0\0\x66SFATAL\0VFATAL\0C28P01\0'],
   ['a router', '% Login invalid\r\n'],
   ['SQL Server', '\x04\x01\0\x6a\0\x36\x01\0\xaa\x52\0\x18\x48\0\0\x01\x0e'],
@@ -77,6 +81,10 @@ test('what is said otherwise is no refusal', () => {
 
 test.each([
   ['PostgreSQL stops', 'E\0\0\0\x74SFATAL\0VFATAL\0C57P01\0Mterminating connection'],
+  [
+    'PostgreSQL has no rule for the client',
+    'E\0\0\0\x99SFATAL\0VFATAL\0C28000\0Mno pg_hba.conf entry for host "10.0.0.3"',
+  ],
   ['PostgreSQL is full', 'E\0\0\0\x55SFATAL\0C53300\0Msorry, too many clients already'],
   ['a news server has lost an article', '430 No such article\r\n'],
 ])('no refusal of a login: %s', (_, words) => {
