@@ -21,8 +21,9 @@ const ODDITIES = intrusionCode('oddities');
 /** A browser's headers and a short form behind them. */
 const REQUEST_BYTES = 1_460;
 
-/** Matches the names of password fields, but not words such as passenger, passport, passed or bypass. */
-const HAS_PASSWORD = /(?<!by|com|over)pass(?!enger|port|age|ive|ed\b|thr)|pwd|psw/i;
+/** Matches the names of password fields. Many other names have the same letters (passenger, pass_id), so only known endings count. */
+const HAS_PASSWORD =
+  /(?<!by|com|over|boarding_?)pass(?:[_-]?(?:w|ph|cod|key|hash|te?xt|field|input|conf|again|\d)|(?![a-z_-]))|pwd|psw/i;
 const FIELD = /([\w.%[\]-]{1,60})=([^&\s]{1,128})/g;
 /** The fields that make up the credentials. Others, such as tokens and times, change although the login is the same. */
 const OF_LOGIN =
@@ -43,13 +44,18 @@ const choosesPassword = (passwords: readonly RegExpExecArray[]): boolean =>
   passwords.every(([, , value]) => value === passwords[0]![2]) &&
   passwords.some(([, name = '']) => REPEATS.test(name));
 
+/** A field that is certain to name the user. Beside it, others such as `email`, `filename` and `user_token` are the request's data. */
+const NAMES_USER = /(?:^|[_.[]|%5B)(?:user_?(?:name)?|usr)(?:\]|%5D)?$/i;
+
 /** Hashes the credentials among the matches of `field`, whose groups are a name and a value. Returns 0 if they are no login. */
 const ofFields = (text: string, field: RegExp): number => {
   if (!HAS_PASSWORD.test(text)) return 0;
   const fields = [...text.matchAll(field)].filter(([, name = '']) => OF_LOGIN.test(name));
   const passwords = fields.filter(([, name = '']) => HAS_PASSWORD.test(name));
   if (passwords.length === 0 || choosesPassword(passwords)) return 0;
-  return hashOfLetters(fields.map(([, , value]) => value).join('&'));
+  const user = fields.find(([, name = '']) => NAMES_USER.test(name));
+  const credentials = user === undefined ? fields : [user, ...passwords];
+  return hashOfLetters(credentials.map(([, , value]) => value).join('&'));
 };
 
 const credentialsOf = (form: string): number => ofFields(form, FIELD);

@@ -47,6 +47,8 @@ test.each([
   ['a form without a password', post('username=a&city=b')],
   ['a page about passwords', 'GET /password?step=2 HTTP/1.1\r\nCookie: pass=1\r\n\r\n'],
   ['a search for flights', post('name=anna&passengers=2&bypassCache=1')],
+  ['the results of tests', post('name=nightly&passes=12&passRate=98&pass_count=3')],
+  ['a ticket', post('name=anna&pass_id=7&boardingPass=B12')],
   ['a token among long headers', 'GET / HTTP/1.1\r\nAuthorization: Bearer abc\r\nCookie: a'],
   ['text', 'Dear all, the password=secret is no longer valid'],
 ])('no login: %s', (_, text) => {
@@ -133,6 +135,35 @@ test.each([
   'username=ann&password2=guess',
 ])('one that may try a password is: %s', (body) => {
   expect(posted(body)).not.toBe(0);
+});
+
+test.each([
+  'pass',
+  'Passwd',
+  'passwort',
+  'txtPass',
+  'pass_phrase',
+  'passcode',
+  'pass1',
+  'user[pass]',
+  'user%5Bpass%5D',
+])('%s is the name of a password field', (name) => {
+  expect(posted(`${name}=a`)).not.toBe(posted(`${name}=b`));
+});
+
+test.each(['email', 'filename', 'hostname', 'user_token', 'target_user'])(
+  'beside a user name, %s is no part of the login',
+  (name) => {
+    const login = (user: string, value: string) =>
+      posted(`api_user=${user}&password=b&${name}=${value}`);
+    expect(login('ann', 'x')).toBe(login('ann', 'y'));
+    expect(login('ann', 'x')).not.toBe(login('bob', 'x'));
+  },
+);
+
+test('without a certain user name, each field that may be one counts', () => {
+  const login = (email: string) => posted(`user_type=1&email=${email}&password=b&login=Go`);
+  expect(login('ann')).not.toBe(login('bob'));
 });
 
 test('a proxy asks for names and passwords, too', () => {
