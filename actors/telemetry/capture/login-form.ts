@@ -153,7 +153,11 @@ const UNKNOWN = /^HTTP\/1\.[01] 407 /;
 const DOCUMENT =
   /^HTTP\/1\.[01] (?:200|400|403|422) .*\r\nContent-Type: [a-z]{4,12}\/(?:json|xml)/is;
 const FAULT =
-  /<fault>|<name>faultCode<|"(?:error|errors|message|msg|detail|status|success|reason)"\s?:\s?(?:false|"[^"]{0,60}(?:invalid|incorrect|wrong|fail|denied|credential|unauthori|not match))/i;
+  /"(?:error|errors|message|msg|detail|status|success|reason)"\s?:\s?(?:false|"[^"]{0,60}(?:invalid|incorrect|wrong|fail|denied|credential|unauthori|not match))/i;
+
+/** Any call of XML-RPC may have a password, so only a fault that is about the login counts. WordPress uses the code 403. */
+const LOGIN_FAULT =
+  /<name>fault(?:Code|String)<\/name>\s{0,20}<value>\s{0,20}(?:<\w{1,6}>)?(?:40[13]<|[^<]{0,100}?(?:passw|credential|log-?in|authenticat|denied))/i;
 
 /** Some servers report a rejection in plain text. */
 const TEXT = /^HTTP\/1\.[01] (?:200|400|403|422) .*\r\nContent-Type: text\/plain/is;
@@ -165,8 +169,9 @@ const keepsOut = (answer: string): boolean => {
   const head = end < 0 ? answer : answer.slice(0, end);
   if (PAGE.test(head) || BACK.test(head) || UNKNOWN.test(head)) return true;
   if (end < 0) return false;
-  if (TEXT.test(head)) return REFUSED.test(answer.slice(end));
-  return DOCUMENT.test(head) && FAULT.test(answer.slice(end));
+  const body = answer.slice(end);
+  if (TEXT.test(head)) return REFUSED.test(body);
+  return DOCUMENT.test(head) && (FAULT.test(body) || LOGIN_FAULT.test(body));
 };
 
 const SENT_ON =

@@ -108,8 +108,16 @@ test('a password is known in documents that programs send, too', () => {
   expect(loginOf(post('<p>My password is <b>1234</b></p>'))).toBe(0);
 });
 
+const fault = (code: number, text: string): string =>
+  `<methodResponse><fault><value><struct>
+  <member><name>faultCode</name>
+    <value><int>${code}</int></value></member>
+  <member><name>faultString</name><value><string>${text}</string></value></member>`;
+
 test.each([
-  ['a fault', 'text/xml', '<methodResponse><fault><value>', 1],
+  ['a fault of WordPress', 'text/xml', fault(403, 'Contrase&#241;a incorrecta.'), 1],
+  ['a fault that names the cause', 'text/xml', fault(1, 'Wrong username or password.'), 1],
+  ['another fault', 'text/xml', fault(2, 'Record 403 does not exist.'), 0],
   ['an answer', 'text/xml', '<methodResponse><params>', 0],
   ['a failure', 'application/json', '{"error":"Invalid email or password"}', 1],
   ['no success', 'application/json', '{"success":false}', 1],
