@@ -19,8 +19,11 @@ const DENIAL = new RegExp(
 const TELLS_OF_OTHERS =
   /\b(?:last|since|attempts?|previous|monitored|logged|PRIVMSG|NOTICE|from \d)\b|\]: /i;
 
-/** Query results can contain any text: Redis values and lists, and PostgreSQL and MySQL rows. */
-const STORED = /^(?:[$*]\d{1,6}\r\n|[TD12]\0\0|[\s\S]\0\0[\s\S]{7,8}def)/;
+/** Query results can contain any text: Redis values and lists, memcached values, and PostgreSQL and MySQL rows. */
+const STORED = /^(?:[$*]\d{1,6}\r\n|VALUE |[TD12]\0\0|[\s\S]\0\0[\s\S]{7,8}def)/;
+
+/** So can a message that an MQTT broker delivers: PUBLISH, its length, and that of a topic below 256 bytes (MQTT 5, 3.3). */
+const PUBLISHED = /^[\x30-\x3d][\x80-\xff]?[^\0\x80-\xff]\0[^\0]/;
 
 /** SMTP codes that reject a mail, for instance after failed domain authentication (RFC 5321, 4.2.2). Logins have other codes. */
 const OF_MAIL = /^(?:55\d|45[0-3]|421)[ -]/;
@@ -39,7 +42,7 @@ const isWordy = (view: DataView, at: number, end: number): boolean => {
 export const isDenial = (view: DataView, at: number, end: number): boolean => {
   if (end - at < BYTES_MIN || end - at > BYTES_MAX || !isWordy(view, at, end)) return false;
   const letters = lettersAt(view, at, end, BYTES_MAX);
-  if (STORED.test(letters) || OF_MAIL.test(letters)) return false;
+  if (STORED.test(letters) || PUBLISHED.test(letters) || OF_MAIL.test(letters)) return false;
   const text = letters.includes('\0') ? letters.replaceAll('\0', '') : letters;
   return DENIAL.test(text) && !TELLS_OF_OTHERS.test(text);
 };
