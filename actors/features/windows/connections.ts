@@ -9,6 +9,7 @@ import { CALLED_WEIGHT } from './acquaintances.ts';
 import { type Connections, E, ENTRY_WORDS, LOW_HALF, STATE } from './conversation.ts';
 import { expectEcho, followEcho } from './echoes.ts';
 import { OVERTAKEN_S_MAX } from './overtaken.ts';
+import { isBeforeRdpLogin } from './rdp-logins.ts';
 import type { Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
 import { isBeforeLogin, LOGIN, SMALL_BYTES } from './ssh-logins.ts';
@@ -288,7 +289,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
     turn.gotIn = table.words[at + E.smallest]! <= LOGIN.possible;
     turn.isLoginSeen = table.words[at + E.smallest] === LOGIN.seen;
     turn.refusals = table.words[at + E.refusals]!;
-    turn.isBeforeLogin = turn.closed && isBeforeLogin(table, at);
+    turn.isBeforeLogin = turn.closed && (isBeforeLogin(table, at) || isBeforeRdpLogin(table, at));
     turn.seconds = p.second - table.words[at + E.firstSecond]!;
     return turn;
   }

@@ -85,6 +85,8 @@ export const E = {
   turns: 11,
   /** TLS to the web reuses the word to mark a connection that carries HTTP/2, or maybe a WebSocket (stalls.ts). */
   http2: 11,
+  /** RDP reuses the word for the number of the client's turns before its credentials; 0 = they were sent, or it is VNC (rdp-logins.ts). */
+  rdpTurns: 11,
   /** Other TCP protocols reuse the word for hashes of the client's newest messages (transcript.ts). */
   transcript: 11,
   /** ICMP reuses the word: 1 if the first message was an echo reply. */

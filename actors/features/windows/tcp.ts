@@ -5,6 +5,7 @@ import { NON_WEB_PORTS } from '#proto/service-ports.ts';
 import { type Connections, E, HALF_BITS, LOW_HALF, STATE } from './conversation.ts';
 import { forgetIgnored, hasRequest, holdRequest, isHeld, releaseRequest } from './fast-open.ts';
 import { heedCredentials, heedVerdict } from './login-turns.ts';
+import { heedRdpTurn } from './rdp-logins.ts';
 import type { Segment } from './segment.ts';
 import { heedAnswer, heedGap } from './ssh-logins.ts';
 import { heedAcknowledgement, heedWait, isAckedEarly, isOldPayload } from './stalls.ts';
@@ -289,6 +290,7 @@ const listen = (table: Connections, at: number, p: Segment): void => {
       heedUpgrade(table, at, p);
     }
     heedCredentials(table, at, p);
+    heedRdpTurn(table, at, p, known);
     table.words[at + E.bytes] = table.words[at + E.bytes]! + p.payloadBytes;
     return;
   }

@@ -114,7 +114,7 @@ export type Turn = {
   gotIn: boolean;
   /** An SSH login was actually seen to succeed. */
   isLoginSeen: boolean;
-  /** The SSH session was closed during the key exchange, so no password can have been tried. */
+  /** The SSH or RDP session was closed during or right after its key exchange, so no password can have been tried. */
   isBeforeLogin: boolean;
   /** The refused logins in the conversation so far. For SSH, the number of small encrypted responses. */
   refusals: number;
