@@ -28,6 +28,10 @@ const PUBLISHED = /^[\x30-\x3d][\x80-\xff]?[^\0\x80-\xff]\0[^\0]/;
 /** SMTP codes that reject a mail, for instance after failed domain authentication (RFC 5321, 4.2.2). Logins have other codes. */
 const OF_MAIL = /^(?:55\d|45[0-3]|421)[ -]/;
 
+/** A mail server cannot check passwords or open the mailbox just now (RFC 4954, 6; RFC 5530, 3; RFC 2449, 8.1; RFC 3206, 4). */
+export const TEMPORARY =
+  /^(?:454[ -]|(?:-ERR|[\w.]{1,12} NO) \[(?:UNAVAILABLE|IN-?USE|LIMIT|LOGIN-DELAY|SYS\/))/;
+
 /** Samples every third byte to check that at least a third are letters. This avoids decoding most responses to text. */
 const isWordy = (view: DataView, at: number, end: number): boolean => {
   let letters = 0;
@@ -43,6 +47,7 @@ export const isDenial = (view: DataView, at: number, end: number): boolean => {
   if (end - at < BYTES_MIN || end - at > BYTES_MAX || !isWordy(view, at, end)) return false;
   const letters = lettersAt(view, at, end, BYTES_MAX);
   if (STORED.test(letters) || PUBLISHED.test(letters) || OF_MAIL.test(letters)) return false;
+  if (TEMPORARY.test(letters)) return false;
   const text = letters.includes('\0') ? letters.replaceAll('\0', '') : letters;
   return DENIAL.test(text) && !TELLS_OF_OTHERS.test(text);
 };

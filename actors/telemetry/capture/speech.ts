@@ -4,6 +4,7 @@
  */
 import { SPEECH } from '#proto/flow-batch.ts';
 import { isRefusedTicket, STALE } from './datagram-login.ts';
+import { TEMPORARY } from './denial.ts';
 import { isFixedRefusal, SOCKS_BYTES } from './fixed-refusal.ts';
 import { hashOfLetters, lettersAt } from './letters.ts';
 import { SMB1, SMB2 } from './smb.ts';
@@ -210,6 +211,7 @@ export const speechAt = (view: DataView, at: number, end: number): number => {
       : SPEECH.refusal;
   }
   if (ERROR.test(words)) {
+    if (TEMPORARY.test(words)) return SPEECH.other;
     return OF_LOGIN.test(lettersAt(view, at, end, ERROR_BYTES)) ? SPEECH.refusal : SPEECH.error;
   }
   if (SUCCESS.test(words) && ADMITS.test(lettersAt(view, at, end, SUCCESS_BYTES)))

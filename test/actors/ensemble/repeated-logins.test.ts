@@ -101,6 +101,19 @@ test.each([
   expect(await actionsAgainstStranger({ port, messages: guesses })).toEqual(['drop']);
 });
 
+test.each([
+  [143, 'a1 LOGIN', 'a1 NO [UNAVAILABLE] Temporary authentication failure.'],
+  [110, 'PASS', '-ERR [SYS/TEMP] Temporary authentication failure.'],
+  [110, 'PASS', '-ERR [IN-USE] Mailbox is locked.'],
+  [587, 'AUTH PLAIN', '454 4.7.0 Temporary authentication failure.'],
+])(
+  'the users of a mail server in trouble are not guessing: %d %s %s',
+  async (port, command, answer) => {
+    const messages = (i: number) => [`${command} secret${i}\r\n`, `${answer}\r\n`];
+    expect(await threatsAfter({ port, messages })).toEqual([]);
+  },
+);
+
 const same = { port: 6379, messages: () => redis('backup', 'Winter2026') };
 
 test('one login that is tried at one server after the other is guessing', async () => {
