@@ -7,7 +7,7 @@ import { ACCUSERS_MIN, accusersOf, type Incident, isHarmlessRise, sourceOf } fro
 import type { Subject } from './subjects.ts';
 import { ACCUSES_FROM, statisticOf, type Voice, type Vote } from './vote.ts';
 
-/** It is below the confidence of a flood that two engines confirm, and enough for a policy under the default genesis. */
+/** It is below the usual confidence of a flood that two engines confirm, and enough for a policy under the default genesis. */
 export const CEILING = 0.75;
 
 /** The statistics that count a client's ordinary work, such as lookups, uploads and throttled downloads. */
