@@ -1,5 +1,5 @@
 /** Follows the logins in a TCP conversation: the client's credentials, and whether the server refuses them. */
-import { PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
+import { SPEECH } from '#proto/flow-batch.ts';
 import {
   EMPTY_LOGIN,
   isKnownLogin,
@@ -52,10 +52,7 @@ export const heedVerdict = (table: Connections, at: number, p: Segment, known: n
   const isBack = p.nameHash !== 0 && p.nameHash === words[at + E.request];
   // A login in a header is left out, because the right password gets a page in response too.
   if ((p.clientHash !== 0 || isBack) && (login & LOGIN_IN_HEADER) === 0) turn.refusedForm = login;
-  turn.isLetIn =
-    login === UNKNOWN_LOGIN &&
-    p.speech === SPEECH.webAnswer &&
-    (p.webMarks & PACKET_MARK.failure) === 0;
+  turn.isLetIn = login === UNKNOWN_LOGIN && p.speech === SPEECH.webAnswer && turn.succeeded;
   words[at + E.login] = 0;
   const refusals = words[at + E.refusals]!;
   const isTurnedDown = p.speech === SPEECH.error && login !== 0;

@@ -74,6 +74,11 @@ test.each(SCHEMES)('%s: an internal client that has logged in is not', async (_,
   ]);
 });
 
+test('a request that the server throttles is no login', async () => {
+  const [, first, login] = SCHEMES[0];
+  expect(await incidentsAfter(after(429, first, login))).toMatchObject([{ action: 'drop' }]);
+});
+
 test('a failure of the server is no login, and a stranger may have fetched a public page', async () => {
   const [, first, login] = SCHEMES[0];
   expect(await incidentsAfter(after(503, first, login))).toMatchObject([{ action: 'drop' }]);
