@@ -3,6 +3,7 @@
  * outdated password sends the same ones again. Only the hashes are kept.
  */
 import { PACKET } from '#proto/flow-batch.ts';
+import { BER, ldapOperationAt, valueAt } from './ber.ts';
 import { wordOf } from './letters.ts';
 
 const { offset: P } = PACKET;
@@ -32,7 +33,7 @@ const CONNECT_BYTES_MIN = 14;
 /** The beginnings of the protocol's name: "MQTT", and "MQIsdp" in version 3.1. */
 const MQTT_NAMES: ReadonlySet<number> = new Set([0x00044d51, 0x00064d51]);
 const WITH_PROPERTIES = 5;
-/** In a length of MQTT, this bit announces another byte. In one of BER, it announces a count of bytes. */
+/** In a length of MQTT, this bit announces another byte. */
 const LONG_FORM = 0x80;
 
 /**
@@ -56,8 +57,6 @@ const hashOfConnect = (view: DataView, at: number, end: number): number => {
   return restAt > end ? 0 : hashAt(view, restAt, end, hashAt(view, nameAt, idAt));
 };
 
-const SEQUENCE = 0x30;
-const INTEGER = 0x02;
 /** The most bytes of a message's length, and of its number. */
 const FIELD_BYTES_MAX = 4;
 /** The two highest bits of a tag give its class, and all operations of LDAP have the class APPLICATION. */
@@ -65,13 +64,11 @@ const APPLICATION = 1;
 
 /** Hashes the operation of an LDAP message (RFC 4511, 4.1.1) without its number, which clients count up. Returns 0 for any other message. */
 const hashOfOperation = (view: DataView, at: number, end: number): number => {
-  if (view.getUint8(at) !== SEQUENCE || at + 2 > end) return 0;
-  const lengthBytes = Math.max(0, view.getUint8(at + 1) - LONG_FORM);
-  const idAt = at + 2 + lengthBytes;
-  if (lengthBytes > FIELD_BYTES_MAX || idAt + 2 > end || view.getUint8(idAt) !== INTEGER) return 0;
-  const idBytes = view.getUint8(idAt + 1);
-  const operationAt = idAt + 2 + idBytes;
-  if (idBytes > FIELD_BYTES_MAX || operationAt >= end) return 0;
+  if (view.getUint8(at) !== BER.sequence || at + 2 > end) return 0;
+  const operationAt = ldapOperationAt(view, at, end);
+  if (operationAt < 0) return 0;
+  const numberAt = valueAt(view, at);
+  if (Math.max(numberAt - at - 2, operationAt - numberAt - 2) > FIELD_BYTES_MAX) return 0;
   return view.getUint8(operationAt) >> 6 === APPLICATION ? hashAt(view, operationAt, end) : 0;
 };
 

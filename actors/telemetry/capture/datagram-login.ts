@@ -3,6 +3,7 @@
  * to 13.24). As with web forms, only a hash of the attempt is kept, and 1 for a rejection.
  */
 import { SIP, SNMP } from '#proto/service-ports.ts';
+import { BER, valueAt } from './ber.ts';
 import { hashOfLetters, lettersAt } from './letters.ts';
 
 export const KERBEROS_PORT = 88;
@@ -37,12 +38,11 @@ export const isRefusedTicket = (view: DataView, at: number, end: number): boolea
   return false;
 };
 
-const SEQUENCE = 0x30;
 const TEXT = 0x04;
 /** In SNMP versions 1 and 2, the community string is the password (RFC 1157, 4.1). */
 const communityAt = (view: DataView, at: number, end: number): number => {
-  const lengthBytes = view.getUint8(at + 1) < 0x80 ? 1 : 1 + (view.getUint8(at + 1) & 0x7f);
-  const nameAt = at + 1 + lengthBytes + 3;
+  // The version comes first, and takes three bytes.
+  const nameAt = valueAt(view, at) + 3;
   if (nameAt + 2 > end || view.getUint8(nameAt) !== TEXT) return 0;
   return hashOfLetters(lettersAt(view, nameAt + 2, end, view.getUint8(nameAt + 1)));
 };
@@ -71,7 +71,7 @@ export const datagramLoginAt = (view: DataView, at: number, end: number): number
   const first = view.getUint8(at);
   if (first === AS_REQUEST) return hashOfLetters(lettersAt(view, at, end, SIP_BYTES));
   if (first === ERROR) return isRefusedTicket(view, at, end) ? 1 : 0;
-  if (first === SEQUENCE) return communityAt(view, at, end);
+  if (first === BER.sequence) return communityAt(view, at, end);
   if (view.getUint32(at) === BOARD_HEAD) return boardLoginAt(view, at, end);
   const text = lettersAt(view, at, end, SIP_BYTES);
   if (SIP_REFUSAL.test(text)) return STALE.test(text) ? 0 : 1;

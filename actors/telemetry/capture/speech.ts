@@ -3,6 +3,7 @@
  * port. Only the resulting number is kept, and none of the content.
  */
 import { SPEECH } from '#proto/flow-batch.ts';
+import { BER, ldapOperationAt, valueAt } from './ber.ts';
 import { isRefusedTicket, STALE } from './datagram-login.ts';
 import { TEMPORARY } from './denial.ts';
 import { isFixedRefusal, SOCKS_BYTES } from './fixed-refusal.ts';
@@ -51,21 +52,13 @@ const MSSQL_LOGIN_FAILED = 18456;
 /** CONNACK with the codes 4 and 5 (MQTT 3.1.1, table 3.1). */
 const MQTT_REFUSALS: ReadonlySet<number> = new Set([0x20020004, 0x20020005]);
 
-const BER = { sequence: 0x30, integer: 0x02, bindResponse: 0x61, enumerated: 0x0a } as const;
 const INVALID_CREDENTIALS = 49;
-
-/** Where the value of the BER element at `at` begins. */
-const valueAt = (view: DataView, at: number): number => {
-  const length = view.getUint8(at + 1);
-  return at + 2 + (length > 0x80 ? length - 0x80 : 0);
-};
 
 /** The result of a BindResponse (RFC 4511, 4.2.2), -1 where it is none. */
 const bindResultAt = (view: DataView, at: number, end: number): number => {
-  const numberAt = valueAt(view, at);
-  if (numberAt + 1 >= end || view.getUint8(numberAt) !== BER.integer) return -1;
-  const answerAt = numberAt + 2 + view.getUint8(numberAt + 1);
-  if (answerAt + 1 >= end || view.getUint8(answerAt) !== BER.bindResponse) return -1;
+  const answerAt = ldapOperationAt(view, at, end);
+  if (answerAt < 0 || answerAt + 1 >= end || view.getUint8(answerAt) !== BER.bindResponse)
+    return -1;
   const resultAt = valueAt(view, answerAt);
   if (resultAt + 2 >= end || view.getUint8(resultAt) !== BER.enumerated) return -1;
   return view.getUint8(resultAt + 2);
