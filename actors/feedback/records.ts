@@ -1,8 +1,9 @@
 /** Applies each record of the bus to feedback's state, after checking its signature and its sender's role. */
 
 import { HARMS_CLIENTS, isOfBadCopy } from '#proto/ack-codes.ts';
-import { parseAnomalyPayload, uncappedScoreOf } from '#proto/anomaly-payload.ts';
+import { checkAnomalyPayload, uncappedScoreOf } from '#proto/anomaly-payload.ts';
 import { hex } from '#proto/bytes.ts';
+import type { JsonObject } from '#proto/json.ts';
 import { holds } from '#proto/lru.ts';
 import { rolesBy } from '#proto/roles.ts';
 import { messageId } from '#proto/wire/ai-signature.ts';
@@ -85,15 +86,14 @@ export const recall = (state: State, missed: Missed, fx: Fx, atMs: number): void
   }
 };
 
-/** Reads a text field. The payload has been verified, so it is a JSON object. */
-const textOf = (payload: Uint8Array, field: string): string => {
-  const value = JSON.parse(new TextDecoder().decode(payload))[field];
+const textOf = (payload: JsonObject, field: string): string => {
+  const value = payload[field];
   return typeof value === 'string' ? value : '';
 };
 
 /** A valid anomaly of another implementation may have a payload that is not of our kind, and then has only its confidence. */
-const scoreIn = (payload: Uint8Array): Pick<Anomaly, 'score'> => {
-  const parsed = parseAnomalyPayload(payload);
+const scoreIn = (payload: JsonObject): Pick<Anomaly, 'score'> => {
+  const parsed = checkAnomalyPayload(payload);
   const score = parsed.ok ? uncappedScoreOf(parsed.value) : undefined;
   return score === undefined ? {} : { score };
 };
@@ -106,15 +106,17 @@ const published = (state: State, record: BusRecord, fx: Fx, atMs: number): void 
   const id = messageId(event.producerId, event.contentHash, state.crypto);
   if (state.ledger.open.has(id) || holds(state.ledger.finished, id)) return;
   const detectedAtMs = state.detected.get(hex(event.contentHash)) ?? record.timestampMs;
+  // The payload has been verified, so it is a JSON object.
+  const payload: JsonObject = JSON.parse(new TextDecoder().decode(event.payload));
   const anomaly: Anomaly = {
     id,
     type: event.type,
     source: event.source,
-    srcIp: shortText(textOf(event.payload, 'src_ip')),
-    dstIp: shortText(textOf(event.payload, 'dst_ip')),
+    srcIp: shortText(textOf(payload, 'src_ip')),
+    dstIp: shortText(textOf(payload, 'dst_ip')),
     severity: event.severity,
     confidence: event.confidence,
-    ...scoreIn(event.payload),
+    ...scoreIn(payload),
     detectedAtMs,
     state: 'PUBLISHED',
     transitions: [
