@@ -11,23 +11,16 @@ import { incidentsOf } from '#test/kit/traffic/staged.ts';
 import { TCP } from '#test/lab/packet.ts';
 import { make, scenarioNamed } from '#test/lab/scenarios.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
-import { talk } from '#test/lab/talk.ts';
 import { judge } from '../../../bench/detection/evaluation/run.ts';
 import { stepsTo } from '../../../bench/detection/evaluation/variant.ts';
 import { anomalyOf, knownOf } from './explained-incidents.ts';
+import { opened, waiting } from './web-clients.ts';
 
 const CLIENT = address('93.184.7.7');
 
-const opened = (scene: Scene, port: number, atS: number, k = 0) => {
-  const ends = { client: CLIENT, server: scene.inside(2), port, clientPort: 20_000 + k };
-  const line = talk(scene, { ...ends, tripUs: 500, atUs: scene.beganUs + atS * 1e6 });
-  line.open();
-  return line;
-};
-
 /** 1,000 requests a second for four seconds. */
 const asking = (urlOf: (k: number) => string) => (scene: Scene) => {
-  const line = opened(scene, 80, 0);
+  const line = opened(scene, CLIENT, 0, 0, 80);
   for (let k = 0; k < 4_000; k += 1) {
     line.wait(Math.max(0, scene.beganUs + k * 1_000 - line.nowUs()));
     line.say('client', 120, `GET ${urlOf(10_000 + k)} HTTP/1.1\r\n`);
@@ -35,18 +28,6 @@ const asking = (urlOf: (k: number) => string) => (scene: Scene) => {
   }
 };
 const lookups = asking((k) => `/keys/${k}`);
-
-/** Requests that each add a few bytes every eight seconds. */
-const stalling = (count: number) => (scene: Scene) => {
-  for (let k = 0; k < count; k += 1) {
-    const line = opened(scene, 80, k / 20, k);
-    line.say('client', 100, 'GET / HTTP/1.1');
-    for (let more = 0; more < 4; more += 1) {
-      line.wait(8e6);
-      line.say('client', 8, 'X-a: b\r\n');
-    }
-  }
-};
 
 const syns = (scene: Scene): void => {
   for (let k = 0; k < 4_000; k += 1) {
@@ -59,7 +40,7 @@ const syns = (scene: Scene): void => {
 /** Sixty refused FTP logins, three a second. */
 const logins = (passwordOf: (k: number) => string) => (scene: Scene) => {
   for (let k = 0; k < 60; k += 1) {
-    const line = opened(scene, 21, k / 3, k);
+    const line = opened(scene, CLIENT, k / 3, k, 21);
     const turns = [
       'USER ann\r\n',
       '331 Go on.\r\n',
@@ -74,7 +55,7 @@ const logins = (passwordOf: (k: number) => string) => (scene: Scene) => {
 
 test.each([
   ['lookups', lookups],
-  ['sixty slow requests', stalling(60)],
+  ['sixty slow requests', waiting(CLIENT, 60, 80)],
   ['one login, repeated', logins(() => 'outdated')],
 ])('%s: reported and rate-limited, but with a low confidence', async (_, scene) => {
   expect(await incidentsOf(scene)).toMatchObject([{ confidence: 0.75, action: 'rate_limit' }]);
@@ -82,7 +63,7 @@ test.each([
 
 test.each([
   ['a request that is repeated', asking(() => '/keys/1'), 'drop', 0.8],
-  ['hundreds of slow requests', stalling(300), 'drop', 0.8],
+  ['hundreds of slow requests', waiting(CLIENT, 300, 80), 'drop', 0.8],
   ['guessing', logins((k) => `guess-${k}`), 'drop', 0.9],
   ['a SYN flood of one source', syns, 'rate_limit', 0.9],
 ])('%s keeps its confidence', async (_, scene, action, least) => {

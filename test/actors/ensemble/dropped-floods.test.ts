@@ -3,20 +3,13 @@ import { expect, test } from 'vitest';
 import type { Address } from '#test/lab/packet.ts';
 import { scenarioNamed, make as staged } from '#test/lab/scenarios.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
-import { type Talk, talk } from '#test/lab/talk.ts';
 import { actionOf } from '../../../bench/detection/evaluation/incidents.ts';
 import { judge } from '../../../bench/detection/evaluation/run.ts';
 import { judgeVariant, stepsTo } from '../../../bench/detection/evaluation/variant.ts';
+import { opened, waiting } from './web-clients.ts';
 
 const [STRANGER, COLLEAGUE] = [address('93.184.7.7'), address('10.9.0.7')];
 const SECRET = '\x17\x03\x03';
-
-const opened = (scene: Scene, client: Address, atS: number, k: number): Talk => {
-  const ends = { client, server: scene.inside(2), port: 443, clientPort: 20_000 + k, tripUs: 500 };
-  const line = talk(scene, { ...ends, atUs: scene.beganUs + atS * 1e6 });
-  line.open();
-  return line;
-};
 
 type Sizes = (k: number) => readonly [request: number, answer: number];
 const SAME: Sizes = () => [120, 700];
@@ -73,20 +66,6 @@ const pausing =
       line.wait(pauseS * 1e6);
       line.say('client', 300 + k, SECRET);
       line.say('server', 700, SECRET);
-    }
-  };
-
-/** Opens `count` connections whose requests are never completed. */
-const waiting =
-  (client: Address, count: number) =>
-  (scene: Scene): void => {
-    for (let k = 0; k < count; k += 1) {
-      const line = opened(scene, client, k / 20, k);
-      line.say('client', 100, 'GET / HTTP/1.1');
-      for (let more = 0; more < 4; more += 1) {
-        line.wait(8e6);
-        line.say('client', 8, 'X-a: b\r\n');
-      }
     }
   };
 
